@@ -78,6 +78,11 @@ pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
 /// Interval at which the refund clerk lists the refunds due.
 pub const REFUND_INTERVAL: Duration = Duration::from_millis(500);
+/// The fees that the provider adds. Without Midtrans' status API, a node accepts none above the last.
+pub const FEES_IDR: [i64; 3] = [1_500, 4_440, FEE_IDR_MAX];
+pub const FEE_IDR_MAX: i64 = 7_500;
+/// Time for one run of `stampede reconcile`, which lists every payment.
+pub const RECONCILE_DEADLINE: Duration = Duration::from_secs(120);
 /// Refunds per page. It is small so that a run reads many pages.
 pub const REFUND_PAGE: u32 = 50;
 /// Refunds that the clerk settles concurrently.

@@ -159,9 +159,10 @@ struct AcceptedPayment {
 }
 
 /// The payments that were acknowledged, and those in the committed log whose responses were lost.
+/// A clerk's wrong entry is no payment.
 fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPayment> {
     let of = |request: &'a Request, log_index| match request {
-        Request::RecordPayment { payment, order, amount_idr } => {
+        Request::RecordPayment { payment, order, amount_idr, .. } if !case.mistakes.includes(request) => {
             Some((payment, AcceptedPayment { order: *order, amount_idr: *amount_idr, log_index }))
         }
         _ => None,
@@ -204,7 +205,7 @@ fn accepted_at(op: &Op) -> Option<u64> {
 }
 
 /// Whether the payment has all the stamps that were ordered, or a refund.
-fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
+pub(super) fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
     let Some(payment) = records.payments.get(name) else { return false };
     let is_served = |order: &OrderSeen| {
         order.paid_by.as_ref() == Some(name) && order.serials.as_ref().is_some_and(|serials| serials.quantity == order.quantity)
@@ -227,7 +228,7 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: 
                 |name: &PaymentName| records.payments.get(name).is_some_and(|seen| seen.outcome == PaymentOutcome::Applied);
             let (applied, others): (Vec<&PaymentName>, Vec<&PaymentName>) = there.partition(|name| is_applied(name));
             let has_full_refund = |name: &PaymentName| {
-                records.refunds.get(name).is_some_and(|refund| refund.amount_idr == taken[name].amount_idr)
+                records.refunds.get(name).is_some_and(|refund| refund.total_idr() == taken[name].amount_idr)
             };
             if let Some(name) = applied.into_iter().skip(1).chain(others).find(|name| !has_full_refund(name)) {
                 finding.violated(&calls_about(case, name), Some(taken[name].log_index), || {

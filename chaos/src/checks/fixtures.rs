@@ -54,18 +54,40 @@ pub(super) fn order(state: OrderState) -> OrderSeen {
         paid_by: was_issued.then(|| name("one")),
         issued_at_ms: if was_issued { 50 } else { 0 },
         stamped: 0,
+        revoked: 0,
     }
 }
 
 /// The payment "one".
 pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
     let (payment, recorded) = (name("one"), at(5));
-    PaymentSeen { payment, order: ORDER, amount_idr: AMOUNT_IDR, outcome, recorded, recorded_at_ms: 50, refund: None }
+    PaymentSeen {
+        payment,
+        order: ORDER,
+        amount_idr: AMOUNT_IDR,
+        outcome,
+        recorded,
+        recorded_at_ms: 50,
+        refund: None,
+        fee_idr: 0,
+        aliases: Vec::new(),
+        reversals: Vec::new(),
+        lost_idr: 0,
+    }
 }
 
 /// A full refund of the payment "one", still due.
 pub(super) fn refund(reason: RefundReason) -> RefundSeen {
-    RefundSeen { payment: name("one"), order: ORDER, amount_idr: AMOUNT_IDR, reason, due: at(5), due_at_ms: 50, settled: None }
+    RefundSeen {
+        payment: name("one"),
+        order: ORDER,
+        amount_idr: AMOUNT_IDR,
+        reason,
+        due: at(5),
+        due_at_ms: 50,
+        settled: None,
+        returned_idr: 0,
+    }
 }
 
 /// The ledger's second order. It belongs to another account, was issued for the payment "three",
@@ -124,7 +146,8 @@ pub(super) fn ledger() -> Ledger {
     let (capacity, face_value_idr, payment_window_ms) = (100, AMOUNT_IDR / i64::from(QUANTITY), 60_000);
     let open = Request::OpenSeries { series: SERIES, first_number: FIRST_NUMBER, capacity, face_value_idr, payment_window_ms };
     let other = Request::PlaceOrder { order: OTHER_ORDER, account: "other".into(), series: SERIES, quantity: QUANTITY };
-    let pay_other = Request::RecordPayment { payment: name("three"), order: OTHER_ORDER, amount_idr: AMOUNT_IDR };
+    let pay_other =
+        Request::RecordPayment { payment: name("three"), order: OTHER_ORDER, amount_idr: AMOUNT_IDR, details: None };
     let (payment, reference) = (name("three"), "back".into());
     let settle = Request::SettleRefund { payment, amount_idr: AMOUNT_IDR * 3 / 4, reference };
     let void = Request::VoidOrder { order: OTHER_ORDER };
@@ -177,7 +200,7 @@ pub(super) fn shard(ops: Vec<Op>) -> Shard {
 }
 
 pub(super) fn pay(payment_id: &str) -> Request {
-    Request::RecordPayment { payment: name(payment_id), order: ORDER, amount_idr: AMOUNT_IDR }
+    Request::RecordPayment { payment: name(payment_id), order: ORDER, amount_idr: AMOUNT_IDR, details: None }
 }
 
 pub(super) fn place(quantity: u32) -> Request {

@@ -66,16 +66,19 @@ invariants! {
     IssuedOrRefunded, "V5", "a payment has issued stamps or a refund, never both",
     "A payment keeps its outcome and either pays for an issued order or has a refund, which is the \
      full amount unless the order was voided. At most one payment is applied to an order, and a \
-     refund is settled at most once. A voided order stays voided and has no stamp on a document.";
+     refund is settled at most once. A voided order stays voided and has no stamp on a document. A \
+     fee is no part of the price. Money that went back pays the refund that is due or voids unused \
+     stamps, and what the buyer has beyond the payment is recorded as a loss.";
 
-    MoneyBalances, "V6", "money adds up: received = issued + held + refund due + refunded",
+    MoneyBalances, "V6", "money adds up: received + lost = issued + fees + held + refund due + refunded + reversed",
     "The totals in every status sample and final scan balance, and equal those of the replayed log \
-     at the same index. The totals of a scan also equal the sums over its records.";
+     at the same index, which balance at every index. \
+     The totals of a scan also equal the sums over its records.";
 
     Reconciliation, "V7", "the ledger matches the payment provider's charges and payouts",
-    "Every charge is recorded as a payment with the same order and amount, and every recorded \
-     payment was charged. Every payout is a settled refund with the same amount and reference, and \
-     every settled refund was paid out.";
+    "Every charge is recorded as a payment with the same order, amount, fee and reversals, and \
+     every recorded payment was charged. Every payout is a settled refund with the same amount and \
+     reference, and every settled refund was paid out by the clerk or by a reversal.";
 
     Idempotence, "V8", "same id and body, same response; same id and another body, refused",
     "Only one request body is accepted under an id, and at most one call is reported as its first \
@@ -163,6 +166,11 @@ invariants! {
      backup or a survivor had. Its gaps are as announced and as ordered, and contain every lost \
      serial. No serial belongs to two orders across both histories, a lost serial verifies as in a \
      gap, and a watcher's cursor from the lost history is refused.";
+
+    LostNotices, "V25", "reconciliation recovers every payment whose notification was lost",
+    "Every charge whose notification was lost has stamps or a refund in the final scans. \
+     `stampede reconcile --apply` leaves no difference, and a second run writes nothing. If it \
+     recovered no payment, the run is inconclusive.";
 }
 
 impl Invariant {
@@ -191,7 +199,7 @@ mod tests {
 
     #[test]
     fn ids_are_v1_to_v24_in_order() {
-        assert_eq!(Invariant::ALL.len(), 24);
+        assert_eq!(Invariant::ALL.len(), 25);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }

@@ -17,7 +17,7 @@
 //!
 //! | module | subject | invariants |
 //! |---|---|---|
-//! | [`ledger`] | durability, serials, money, expiry, restores | V1 to V7, V18, V24 |
+//! | [`ledger`] | durability, serials, money, expiry, restores | V1 to V7, V18, V24, V25 |
 //! | [`consistency`] | idempotence, effects, linearizability | V8 to V12, V17 |
 //! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
 //! | [`liveness`] | recovery, overload, resource use | V14, V15, V22, V23 |
@@ -52,6 +52,7 @@ use evidence::join;
 use ledger::accounting::serial_accounting;
 use ledger::durability::replicas_match_log;
 use ledger::issued_or_refunded::no_policy_twice;
+use ledger::lost_notices::reconciliation_completes;
 use ledger::money::money_adds_up;
 use ledger::restore::loss_is_as_announced;
 use ledger::serials::claims_do_not_overlap;
@@ -116,6 +117,7 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
     findings.extend(nothing_grows(evidence));
     findings.extend(memory_is_bounded(evidence));
     findings.extend(restore);
+    findings.extend(reconciliation_completes(evidence, shards.payments_recovered));
     findings
 }
 

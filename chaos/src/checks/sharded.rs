@@ -9,7 +9,7 @@ use super::case::{self, CommitProgress};
 use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
 use super::failures_2024::OrderFailures;
 use super::ledger::serials::Claim;
-use super::ledger::{accounting, durability, expiry, issued_or_refunded, money, reconciliation, serials};
+use super::ledger::{accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation, serials};
 use super::liveness::timeline;
 use super::replication::raft;
 use super::{Evidence, Finding};
@@ -30,12 +30,14 @@ pub struct ShardResults {
     pub claims: Vec<Claim>,
     /// When each order's issue was first acknowledged.
     pub issued_ns: Vec<u64>,
+    /// The payments that reconciliation recorded.
+    pub payments_recovered: u64,
 }
 
 impl ShardResults {
     fn of(case: &Case) -> Self {
         let (accounts, accounting) = accounting::accounts(case);
-        let findings = vec![
+        let mut findings = vec![
             durability::no_acknowledged_op_is_lost(case),
             serials::serials_are_stable(case),
             serials::no_phantom_serial(case),
@@ -51,6 +53,7 @@ impl ShardResults {
             idempotence::one_effect_per_notification(case),
             expiry::orders_expire_in_time(case),
         ];
+        findings.extend(lost_notices::lost_notices_are_recovered(case));
         Self {
             findings,
             failures: OrderFailures::of(case),
@@ -58,6 +61,7 @@ impl ShardResults {
             sums: money::Sums::of(case),
             claims: serials::claims(case),
             issued_ns: timeline::issues(&case.lot.ops),
+            payments_recovered: lost_notices::recovered(case),
         }
     }
 
@@ -73,6 +77,7 @@ impl ShardResults {
         self.sums.merge(&other.sums);
         self.claims.extend(other.claims);
         self.issued_ns.extend(other.issued_ns);
+        self.payments_recovered += other.payments_recovered;
     }
 
     /// Checks all shards, a few at a time. Also returns the timing of every call, in history order.

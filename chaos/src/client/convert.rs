@@ -32,14 +32,7 @@ pub(super) fn place_order(request: &Request) -> v1::PlaceOrderRequest {
 }
 
 pub(super) fn record_payment(request: &Request) -> v1::RecordPaymentRequest {
-    let Request::RecordPayment { payment, order, amount_idr } = request else { unreachable!("matched by the caller") };
-    v1::RecordPaymentRequest {
-        gateway: payment.gateway.to_string(),
-        payment_id: payment.payment_id.to_string(),
-        order_id: order_text(*order),
-        amount_idr: *amount_idr,
-        ..Default::default()
-    }
+    wire::record_payment_request(request).expect("matched by the caller")
 }
 
 pub(super) fn cancel_order(request: &Request) -> v1::CancelOrderRequest {
@@ -48,7 +41,9 @@ pub(super) fn cancel_order(request: &Request) -> v1::CancelOrderRequest {
 }
 
 pub(super) fn void_order(request: &Request) -> v1::VoidOrderRequest {
-    let Request::VoidOrder { order } = request else { unreachable!("matched by the caller") };
+    let (Request::VoidOrder { order } | Request::VoidForSellerFault { order }) = request else {
+        unreachable!("matched by the caller")
+    };
     v1::VoidOrderRequest { order_id: order_text(*order) }
 }
 
@@ -96,6 +91,7 @@ const fn wire_payment_state(state: PaymentState) -> admin::PaymentState {
         PaymentState::Applied => admin::PaymentState::Applied,
         PaymentState::RefundDue => admin::PaymentState::RefundDue,
         PaymentState::Refunded => admin::PaymentState::Refunded,
+        PaymentState::Reversed => admin::PaymentState::Reversed,
     }
 }
 

@@ -18,6 +18,7 @@
 mod classify;
 mod convert;
 mod failures;
+mod notices;
 mod operators;
 mod renewing;
 mod stream;
@@ -42,6 +43,7 @@ use crate::util::task_group::TaskGroup;
 
 pub use classify::outcome_of_status;
 use failures::FailedCalls;
+pub use notices::ReversedCharge;
 pub(crate) use renewing::Renewing;
 use stream::Stream;
 use unary::{Unary, call_unary};
@@ -88,6 +90,8 @@ pub enum Transport {
     Stream,
     /// A webhook notification from that gateway. Payments only.
     Webhook(Gateway),
+    /// A gateway's notification of a reversal, which describes the charge too.
+    ReversalWebhook(Gateway, ReversedCharge),
 }
 
 /// Builds an extra history record from a call's op and time, such as the provider's record of a
@@ -169,6 +173,14 @@ macro_rules! of_operators {
 }
 use of_operators;
 
+/// Matches the requests that go to the admin port's payment service.
+macro_rules! of_clerks {
+    () => {
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. } | Request::VoidForSellerFault { .. }
+    };
+}
+use of_clerks;
+
 /// The concurrency limit of each connection. A call holds its slot until the response, even if its
 /// caller no longer waits.
 struct ConnectionSlots {
@@ -188,9 +200,9 @@ impl ConnectionSlots {
     /// The limit of the connection that carries this call.
     fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
-            (Transport::Webhook(_), _) => &self.webhook,
+            (Transport::Webhook(_) | Transport::ReversalWebhook(..), _) => &self.webhook,
             (_, Request::RecordPayment { .. }) => &self.gateways,
-            (_, of_operators!()) => &self.operators,
+            (_, of_operators!() | of_clerks!()) => &self.operators,
             _ => &self.public,
         }
     }
@@ -281,8 +293,8 @@ impl Client {
                 let answer = call_unary(node.unary.get(), call.request.clone(), wire_deadline).boxed();
                 self.send_single(node, call, answer, self.attempt_deadline, beside).await
             }
-            Transport::Webhook(gateway) => {
-                let answer = node.webhook.get().post(gateway, call.purpose, call.request.clone()).boxed();
+            Transport::Webhook(gateway) | Transport::ReversalWebhook(gateway, _) => {
+                let answer = node.webhook.get().post(gateway, call.clone()).boxed();
                 self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
             }
         }?;
@@ -291,6 +303,15 @@ impl Client {
             self.late_responses.record_violation(format!("node {} denied a call that its role allows: {reason}", node.node));
         }
         Ok(result)
+    }
+
+    /// Records that the product may send `request` on the tool's behalf until the returned guard is
+    /// dropped. Its outcome is then unknown.
+    pub(crate) fn expect_indirect(&self, session: u32, request: Request) -> Result<SentCall<'_>, HistoryClosed> {
+        let (op, node, way) = (self.recorder.next_op(), self.nodes[0].node, Transport::Unary { deadline_on_wire: false });
+        let call = Call { session, intended_ns: self.recorder.now_ns(), node, purpose: Purpose::Indirect, request, way };
+        record_invoke(&self.recorder, op, &call, 0, None)?;
+        Ok(SentCall { op, recorder: &self.recorder, is_settled: false })
     }
 
     /// `answer` sends the request when it is first polled. It is boxed because it is large, and
@@ -333,7 +354,7 @@ impl Client {
 }
 
 /// Ensures that each recorded call gets an outcome, even if its caller is cancelled.
-struct SentCall<'a> {
+pub(crate) struct SentCall<'a> {
     op: OpId,
     recorder: &'a Recorder,
     is_settled: bool,
@@ -412,7 +433,7 @@ mod tests {
         let (market, _history) = test_workload(&[1], |_| {});
         let node = &market.client.nodes[0];
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
+        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
         let place = Request::PlaceOrder { order: [1; 16], account: "buyer".into(), series: *b"A24", quantity: 1 };
         assert!(!std::ptr::eq(node.stream_for(&pay), node.stream_for(&place)));
     }
@@ -434,7 +455,7 @@ mod tests {
         assert!(matches!(send(&cancel).await, Outcome::Unknown { .. }));
         assert_eq!(send(&cancel).await, Outcome::NotDone { reason: CONNECTION_FULL.into() });
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
+        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
         assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");
         assert!(matches!(send(&Request::GetPolicy).await, Outcome::Unknown { .. }), "and so have operators");
     }

@@ -1,4 +1,4 @@
-//! Calls to the admin port: series, the policy, refunds and lists.
+//! Calls to the admin port: series, the policy, refunds, lists, reversals and corrections.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use super::convert::{self, or_unknown, read, written};
 use crate::history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
 use crate::proto::admin;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
+use crate::proto::admin::payment_service_client::PaymentServiceClient;
 
 pub(super) async fn call_admin(
     mut client: AdminServiceClient<Channel>,
@@ -47,6 +48,30 @@ pub(super) async fn call_admin(
         }
         other => unreachable!("not an admin request: {other:?}"),
     }
+}
+
+pub(super) async fn call_payments(
+    mut client: PaymentServiceClient<Channel>,
+    request: Request,
+    deadline: Option<Duration>,
+) -> Outcome {
+    if let Some(reverse) = wire::reverse_payment_request(&request) {
+        call!(client, reverse_payment, reverse, false, deadline, payment_reversed)
+    } else if let Some(correct) = wire::correct_entry_request(&request) {
+        call!(client, correct_entry, correct, false, deadline, entry_corrected)
+    } else {
+        call!(client, void_for_seller_fault, convert::void_order(&request), false, deadline, convert::voided)
+    }
+}
+
+fn payment_reversed(response: admin::ReversePaymentResponse) -> Outcome {
+    let reversed = response.reversed.as_ref().and_then(wire::payment_reversed);
+    or_unknown(reversed.and_then(|seen| written(response.receipt, WriteAnswer::Reversed(seen.into()))), "ReversePayment")
+}
+
+fn entry_corrected(response: admin::CorrectEntryResponse) -> Outcome {
+    let correction = response.correction.as_ref().and_then(wire::correction);
+    or_unknown(correction.and_then(|seen| written(response.receipt, WriteAnswer::Corrected(seen.into()))), "CorrectEntry")
 }
 
 fn series_opened(response: admin::OpenSeriesResponse) -> Outcome {

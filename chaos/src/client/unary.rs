@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use tonic::transport::Channel;
 
-use super::{NodeAddress, call, channel, convert, issuance_client, of_operators, operators};
+use super::{NodeAddress, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
+use crate::proto::admin::payment_service_client::PaymentServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 
 /// Clients for unary calls, one for each connection.
@@ -20,6 +21,7 @@ pub(super) struct Unary {
     /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
     payment_reads: IssuanceServiceClient<Channel>,
     operators: AdminServiceClient<Channel>,
+    clerks: PaymentServiceClient<Channel>,
 }
 
 impl Unary {
@@ -28,12 +30,13 @@ impl Unary {
         // One connection carries the payments of both gateways, which only a clerk may record.
         let clerk = || issuance_client(client, &door.in_role(Role::Clerk));
         let payment_reads = if door.has_tls() { clerk() } else { public.clone() };
-        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, door)) }
+        let clerks = PaymentServiceClient::new(channel(admin, &door.in_role(Role::Clerk)));
+        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, door)), clerks }
     }
 }
 
 pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {
-    let Unary { mut public, mut gateways, mut payment_reads, operators } = client;
+    let Unary { mut public, mut gateways, mut payment_reads, operators, clerks } = client;
     macro_rules! public {
         ($method:ident, $message:expr, $outcome:path) => {
             call!(public, $method, $message, !request.is_write(), deadline, $outcome)
@@ -63,6 +66,7 @@ pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option
         Request::VerifySerial { code, consistency, document } => {
             public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
         }
+        of_clerks!() => operators::call_payments(clerks, request, deadline).await,
         of_operators!() => operators::call_admin(operators, request, deadline).await,
     }
 }

@@ -13,14 +13,14 @@ use hyper::{Method, StatusCode};
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
-use serde_json::json;
-use sha2::{Digest, Sha512};
 
 use super::classify::{outcome_of_info, was_never_sent};
-use crate::history::{Outcome, PaymentOutcome, Place, Purpose, Receipt, Request, WriteAnswer, Written, wire};
+use super::{Call, notices};
+use crate::history::{
+    Outcome, PaymentOutcome, Place, Purpose, Receipt, ReversalEffect, ReversalKind, WriteAnswer, Written, wire,
+};
 use crate::host::network::{Connector, Dialer};
 use crate::limits;
-use crate::model::order_text;
 use crate::proto::v1;
 
 /// The secrets that the gateways share with the nodes.
@@ -76,10 +76,10 @@ impl Webhook {
         Self { address: address.to_owned(), secrets, http }
     }
 
-    /// Posts a `RecordPayment` as the gateway would.
-    pub(super) async fn post(self, gateway: Gateway, purpose: Purpose, request: Request) -> Outcome {
+    /// Posts a `RecordPayment` or a `ReversePayment` as the gateway would.
+    pub(super) async fn post(self, gateway: Gateway, call: Call) -> Outcome {
         let unknown = |why: &dyn Display| Outcome::Unknown { why: format!("{} webhook: {why}", gateway.name()).into() };
-        let answer = match self.http.request(self.request(gateway, purpose, &request)).await {
+        let answer = match self.http.request(self.request(gateway, &call)).await {
             Ok(answer) => answer,
             Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() },
             Err(error) => return unknown(&error),
@@ -92,17 +92,13 @@ impl Webhook {
         }
     }
 
-    fn request(&self, gateway: Gateway, purpose: Purpose, request: &Request) -> hyper::Request<Full<Bytes>> {
-        let Request::RecordPayment { payment, order, amount_idr } = request else {
-            unreachable!("only payments come by webhook")
-        };
-        let (id, order, is_forged) = (&*payment.payment_id, order_text(*order), purpose == Purpose::Forged);
+    fn request(&self, gateway: Gateway, call: &Call) -> hyper::Request<Full<Bytes>> {
+        let is_forged = call.purpose == Purpose::Forged;
         let body = match gateway {
             Gateway::Midtrans => {
-                let key = if is_forged { FORGED_SECRET } else { &self.secrets.midtrans_server_key };
-                midtrans_body(id, *amount_idr, key)
+                notices::midtrans(call, if is_forged { FORGED_SECRET } else { &self.secrets.midtrans_server_key })
             }
-            Gateway::Xendit => xendit_body(id, &order, *amount_idr, purpose),
+            Gateway::Xendit => notices::xendit(call),
         };
         let token = if is_forged { FORGED_SECRET } else { &self.secrets.xendit_callback_token };
         hyper::Request::builder()
@@ -110,31 +106,9 @@ impl Webhook {
             .uri(format!("http://{}/v1/webhooks/{}", self.address, gateway.name()))
             .header("content-type", "application/json")
             .header("x-callback-token", token)
-            .body(Full::new(Bytes::from(body)))
+            .body(Full::new(Bytes::from(body.to_string())))
             .expect("the tool creates valid addresses")
     }
-}
-
-/// Midtrans identifies a payment by the merchant's order id, which begins with the ledger's.
-fn midtrans_body(order_id: &str, amount_idr: i64, server_key: &str) -> String {
-    let (status_code, gross_amount) = ("200", format!("{amount_idr}.00"));
-    let digest = Sha512::digest(format!("{order_id}{status_code}{gross_amount}{server_key}"));
-    let signature = digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    json!({
-        "transaction_status": "settlement", "fraud_status": "accept", "transaction_id": format!("of-{order_id}"),
-        "status_code": status_code, "signature_key": signature, "order_id": order_id, "gross_amount": gross_amount,
-        "currency": "IDR", "payment_type": "bank_transfer",
-    })
-    .to_string()
-}
-
-/// Xendit reports an invoice as paid, and again as settled.
-fn xendit_body(id: &str, order: &str, amount_idr: i64, purpose: Purpose) -> String {
-    let status = if purpose == Purpose::Duplicate { "SETTLED" } else { "PAID" };
-    json!({
-        "id": id, "external_id": order, "status": status, "amount": amount_idr, "paid_amount": amount_idr, "currency": "IDR",
-    })
-    .to_string()
 }
 
 #[derive(Deserialize, Default)]
@@ -142,12 +116,26 @@ struct Body {
     #[serde(default)]
     outcome: String,
     payment: Option<Payment>,
+    reversal: Option<Reversal>,
     error: Option<ErrorInfo>,
 }
 
 #[derive(Deserialize)]
 struct Payment {
     outcome: String,
+    log_index: u64,
+    offset: u32,
+    replayed: bool,
+    term: u64,
+}
+
+#[derive(Deserialize)]
+struct Reversal {
+    kind: String,
+    amount_idr: i64,
+    refund_part_idr: i64,
+    stamps_voided: u32,
+    loss_idr: i64,
     log_index: u64,
     offset: u32,
     replayed: bool,
@@ -169,7 +157,8 @@ fn bare_acknowledgement() -> Outcome {
 fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     let body: Body = serde_json::from_slice(body).unwrap_or_default();
     if status.is_success() {
-        return body.payment.as_ref().and_then(recorded_outcome).unwrap_or_else(bare_acknowledgement);
+        let reversed = body.reversal.as_ref().and_then(reversed_outcome);
+        return reversed.or_else(|| recorded_outcome(body.payment.as_ref()?)).unwrap_or_else(bare_acknowledgement);
     }
     if let Some(error) = body.error {
         return outcome_of_info(&error.reason, &error.metadata);
@@ -187,6 +176,13 @@ fn recorded_outcome(payment: &Payment) -> Option<Outcome> {
     let place = Place { log_index: payment.log_index, offset: payment.offset };
     let receipt = Receipt { place, replayed: payment.replayed, term: payment.term };
     Some(Outcome::Written(Written { receipt, answer: WriteAnswer::Noticed { outcome } }))
+}
+
+fn reversed_outcome(reversal: &Reversal) -> Option<Outcome> {
+    let Reversal { amount_idr, refund_part_idr, stamps_voided, loss_idr, log_index, offset, replayed, term, .. } = *reversal;
+    let kind = [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().find(|kind| kind.name() == reversal.kind)?;
+    let answer = WriteAnswer::ReversalNoticed(ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr });
+    Some(Outcome::Written(Written { receipt: Receipt { place: Place { log_index, offset }, replayed, term }, answer }))
 }
 
 #[cfg(test)]

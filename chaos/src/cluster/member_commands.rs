@@ -1,4 +1,4 @@
-//! Membership changes, made with `stampede member …` as an operator would.
+//! An operator's commands against the running cluster: `stampede member` and `stampede reconcile`.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ use tokio::time::timeout;
 
 use super::NodeUnavailable;
 use super::config::{Member, loopback};
+use crate::client::NodeAddress;
 use crate::host::undo::{Journal, ProcessIdentity, Undo};
 use crate::limits;
 
@@ -65,6 +66,16 @@ impl MemberCommands {
         self.run(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
     }
 
+    /// Runs `reconcile --apply` on a statement from Midtrans, whatever its exit code.
+    pub(crate) async fn reconcile(&self, statement: &Path, nodes: &[NodeAddress]) -> anyhow::Result<Output> {
+        let servers = nodes.iter().map(|node| node.client.as_str()).collect::<Vec<_>>().join(",");
+        let mut command = Command::new(&self.program);
+        command.args(["reconcile", "--gateway", "midtrans"]).arg(statement);
+        command.args(["--apply", "--yes", "--fee-max-idr", &limits::FEE_IDR_MAX.to_string()]);
+        command.args(["--server", &servers, "--admin", &self.admins]).current_dir(&self.folder);
+        run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE).await
+    }
+
     /// Runs a `member` subcommand, and returns its output.
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
         let shown = format!("stampede member {}", arguments.join(" "));
@@ -89,6 +100,14 @@ pub(super) async fn run_command(
     journal: &Journal,
     deadline: Duration,
 ) -> anyhow::Result<Vec<u8>> {
+    let Output { status, stdout, stderr } = run_to_end(command, shown, journal, deadline).await?;
+    if status.success() {
+        return Ok(stdout);
+    }
+    Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+}
+
+async fn run_to_end(command: &mut Command, shown: &str, journal: &Journal, deadline: Duration) -> anyhow::Result<Output> {
     let child = command
         // The user's own addresses and credentials are those of another cluster.
         .env("STAMPEDE_CONTEXT", "none")
@@ -107,12 +126,9 @@ pub(super) async fn run_command(
     journal.will(&undo).context("writing the undo journal")?;
     let ended = timeout(deadline, child.wait_with_output()).await;
     let late = |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", deadline.as_secs()));
-    let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
+    let output = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
     journal.done(&undo).context("writing the undo journal")?;
-    if status.success() {
-        return Ok(stdout);
-    }
-    Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+    Ok(output)
 }
 
 #[cfg(test)]

@@ -8,6 +8,9 @@ use super::observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,
 };
+use super::payments::{
+    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount,
+};
 use super::record::{
     Consistency, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
     ReadAnswer, Receipt, Record, Request, Return, WriteAnswer, Written,
@@ -84,10 +87,17 @@ coded_struct! {
     Read { read_index, ledger_time_ms, answer }
     OrderSeen {
         order, account, series, quantity, amount_idr, state, placed, placed_at_ms, expires_at_ms, settled, settled_at_ms, serials, paid_by,
-        issued_at_ms, stamped
+        issued_at_ms, [revoked] stamped
     }
-    PaymentSeen { payment, order, amount_idr, outcome, recorded, recorded_at_ms, refund }
-    RefundSeen { payment, order, amount_idr, reason, due, due_at_ms, settled }
+    PaymentSeen { payment, order, amount_idr, outcome, recorded, [fee_idr, aliases, reversals, lost_idr] recorded_at_ms, refund }
+    RefundSeen { payment, order, amount_idr, reason, due, [returned_idr] due_at_ms, settled }
+    PaymentDetails { fee_idr, other_ids, exclusive_id }
+    ReversalSeen { reference, effect, settles_refund, voids_order, place, reversed_at_ms }
+    ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr }
+    PaymentReversed { payment, order, reversal }
+    CorrectionSeen {
+        payment, entry, outcome, order, amount_idr, reason, stamps_voided, voids_order, loss_idr, place, corrected_at_ms
+    }
     SettlementSeen { reference, place, settled_at_ms }
     StampingSeen { series, number, place, stamped_at_ms }
     PolicySeen { version, void_refund_percent, void_window_ms, set, set_at_ms }
@@ -107,7 +117,7 @@ coded_struct! {
     LedgerTotals {
         orders_awaiting_payment, orders_issued, orders_cancelled, orders_expired, serials_issued, payments_applied, payments_refund_due,
         received_idr, issued_value_idr, refund_due_idr, orders_voided, serials_voided, stampings, refunds_due, refunds_settled, held_idr,
-        refunded_idr, policy_version
+        refunded_idr, [fees_idr, reversed_idr, lost_idr, reversals, corrections] policy_version
     }
 }
 
@@ -117,12 +127,12 @@ coded_enum! {
         8 Digest { at_ns, node, log_index, digest }, 9 Phase { at_ns, phase }, 10 MachineSync(sync),
         11 Footprint { at_ns, node, taken },
     }
-    Purpose { 1 Traffic, 2 Retry, 3 Duplicate, 4 Conflict, 5 Ask, 6 FreshWrite, 7 Forged }
+    Purpose { 1 Traffic, 2 Retry, 3 Duplicate, 4 Conflict, 5 Ask, 6 FreshWrite, 7 Forged, 8 Mistake, 9 Indirect }
     Consistency { 1 Linearizable, 2 Stale }
     Request {
         1 OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms },
         2 PlaceOrder { order, account, series, quantity },
-        3 RecordPayment { payment, order, amount_idr },
+        3 RecordPayment { payment, order, [details] amount_idr },
         4 CancelOrder { order },
         5 GetOrder { order, consistency },
         6 GetPayment { payment, consistency },
@@ -136,6 +146,9 @@ coded_enum! {
         14 ListOrders(list),
         15 ListPayments(list),
         16 OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor },
+        17 ReversePayment { payment, reference, kind, amount },
+        18 CorrectEntry { payment, entry, reason },
+        19 VoidForSellerFault { order },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },
@@ -143,6 +156,7 @@ coded_enum! {
     WriteAnswer {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled, 5 Voided { refund_idr },
         6 Stamped { series, number, code }, 7 RefundSettled, 8 PolicySet, 9 Noticed { outcome },
+        10 Reversed(reversed), 11 ReversalNoticed(effect), 12 Corrected(correction),
     }
     ReadAnswer {
         1 Absent, 2 Order(order), 3 Payment(payment), 4 SerialForged, 5 SerialUnknown, 6 SerialIssued { order, issued_at_ms },
@@ -152,12 +166,19 @@ coded_enum! {
     }
     OrderState { 1 AwaitingPayment, 2 Issued, 3 Cancelled, 4 Expired, 5 Voided }
     PaymentOutcome { 1 Applied, 2 OrderUnknown, 3 OrderCancelled, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 OrderVoided }
-    RefundReason { 1 OrderUnknown, 2 OrderCancelled, 3 OrderVoided, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 Void }
-    PaymentState { 1 Applied, 2 RefundDue, 3 Refunded }
+    RefundReason {
+        1 OrderUnknown, 2 OrderCancelled, 3 OrderVoided, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 Void, 8 SellerFault,
+    }
+    ReversalKind { 1 Refund, 2 Chargeback }
+    ReversedAmount { 1 Part(idr), 2 Total(idr), 3 Rest }
+    PaymentState { 1 Applied, 2 RefundDue, 3 Refunded, 4 Reversed }
     FaultStage { 1 Planned, 2 Injected, 3 Effective, 4 Healed }
     NodeRole { 0 Unknown, 1 Uninitialized, 2 Learner, 3 Follower, 4 Candidate, 5 Leader, 6 Shutdown }
     ProcessStep { 1 Started { pid }, 2 Ready, 3 Exited { code, signal } }
-    ProviderStep { 1 ChargeAccepted, 2 NoticeSent { nth, op }, 3 NoticeAnswered { nth, op, accepted }, 4 PaidOut { reference } }
+    ProviderStep {
+        1 ChargeAccepted, 2 NoticeSent { nth, op }, 3 NoticeAnswered { nth, op, accepted }, 4 PaidOut { reference },
+        5 FeeAdded, 6 Returned { reference, kind }, 7 NoticeLost,
+    }
     Phase { 1 WarmUp, 2 Faults, 3 Heal, 4 Ask, 5 Drain, 6 Scan, 7 End }
 }
 
@@ -176,7 +197,7 @@ mod tests {
             node: 2,
             purpose: Purpose::Traffic,
             batch: 0,
-            request: Request::RecordPayment { payment, order: [7; 16], amount_idr: 20_000 },
+            request: Request::RecordPayment { payment, order: [7; 16], amount_idr: 20_000, details: None },
         };
         let serials = SerialsSeen { series: *b"A24", first_number: 240_001, quantity: 2, codes: CodesSeen::of(["one", "two"]) };
         let receipt = Receipt { place: Place { log_index: 40_321, offset: 17 }, replayed: false, term: 9 };
@@ -194,6 +215,7 @@ mod tests {
             reason: RefundReason::Void,
             due,
             due_at_ms: 1,
+            returned_idr: 2_500,
             settled,
         };
         let settled = SettlementSeen { reference: "back-1".into(), place: due, settled_at_ms: 2 };
@@ -228,6 +250,17 @@ mod tests {
         for record in records {
             assert_eq!(decode(&encoded(&record)), Ok(record));
         }
+    }
+
+    #[test]
+    fn optional_fields_round_trip_and_take_no_room_by_default() {
+        let [Record::Invoke(plain), _] = a_paid_order() else { unreachable!() };
+        let mut detailed = plain.clone();
+        let Request::RecordPayment { details, .. } = &mut detailed.request else { unreachable!() };
+        *details = PaymentDetails { fee_idr: 4_440, other_ids: vec!["p-2".into()], exclusive_id: None }.stated();
+        let [plain, detailed] = [plain, detailed].map(Record::Invoke);
+        assert!(encoded(&plain).ends_with(&[7, 7, 0xc0, 0xb8, 2]), "the amount follows the order");
+        assert_eq!(decode(&encoded(&detailed)), Ok(detailed));
     }
 
     #[test]

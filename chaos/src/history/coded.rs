@@ -238,17 +238,55 @@ impl<T: Coded> Coded for Box<T> {
     }
 }
 
+/// Introduces a group of optional fields. It is a zero in two bytes, with which no integer, tag or
+/// flag begins.
+pub(crate) const OPTIONAL_GROUP: [u8; 2] = [0x80, 0];
+
+/// Consumes the mark of a group of optional fields, if it is next.
+#[inline]
+pub(crate) fn take_optional_group(input: &mut &[u8]) -> bool {
+    input.strip_prefix(&OPTIONAL_GROUP).map(|rest| *input = rest).is_some()
+}
+
+#[inline]
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Writes or reads fields that are bound to variables of their names.
+///
+/// A group in square brackets is left out while all its fields have their defaults, so a record
+/// can gain fields and still read its earlier form. The field after it must be an integer.
+macro_rules! coded_fields {
+    (put $out:ident $($([$($optional:ident),*])? $field:ident),*) => {$(
+        $(if !($($crate::history::coded::is_default($optional))&&*) {
+            $out.extend_from_slice(&$crate::history::coded::OPTIONAL_GROUP);
+            $($optional.put($out);)*
+        })?
+        $field.put($out);
+    )*};
+    (get $input:ident $($([$($optional:ident),*])? $field:ident),*) => {$(
+        $(
+            let is_present = $crate::history::coded::take_optional_group($input);
+            $(let $optional = if is_present { Coded::get($input)? } else { Default::default() };)*
+        )?
+        let $field = Coded::get($input)?;
+    )*};
+}
+
 /// A record of named fields, in the order in which they are written.
 macro_rules! coded_struct {
-    ($($name:ident { $($field:ident),* })*) => {$(
+    ($($name:ident { $($([$($optional:ident),*])? $field:ident),* })*) => {$(
         impl $crate::history::coded::Coded for $name {
             fn put(&self, out: &mut Vec<u8>) {
-                $(self.$field.put(out);)*
+                let Self { $($($($optional,)*)? $field),* } = self;
+                $crate::history::coded::coded_fields!(put out $($([$($optional),*])? $field),*);
             }
 
             #[inline]
             fn get(input: &mut &[u8]) -> Decoded<Self> {
-                Ok(Self { $($field: Coded::get(input)?),* })
+                $crate::history::coded::coded_fields!(get input $($([$($optional),*])? $field),*);
+                Ok(Self { $($($($optional,)*)? $field),* })
             }
         }
     )*};
@@ -256,13 +294,15 @@ macro_rules! coded_struct {
 
 /// A choice: its number, then its fields. Numbers are never reused.
 macro_rules! coded_enum {
-    ($($name:ident { $($tag:literal $variant:ident $({ $($field:ident),* })? $(( $($inner:ident),* ))?),* $(,)? })*) => {$(
+    ($($name:ident {
+        $($tag:literal $variant:ident $({ $($([$($optional:ident),*])? $field:ident),* })? $(( $($inner:ident),* ))?),* $(,)?
+    })*) => {$(
         impl $crate::history::coded::Coded for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 match self {
-                    $(Self::$variant $({ $($field),* })? $(( $($inner),* ))? => {
+                    $(Self::$variant $({ $($($($optional,)*)? $field),* })? $(( $($inner),* ))? => {
                         out.push($tag);
-                        $($($field.put(out);)*)?
+                        $($crate::history::coded::coded_fields!(put out $($([$($optional),*])? $field),*);)?
                         $($($inner.put(out);)*)?
                     })*
                 }
@@ -271,9 +311,9 @@ macro_rules! coded_enum {
             fn get(input: &mut &[u8]) -> Decoded<Self> {
                 match u8::get(input)? {
                     $($tag => {
-                        $($(let $field = Coded::get(input)?;)*)?
+                        $($crate::history::coded::coded_fields!(get input $($([$($optional),*])? $field),*);)?
                         $($(let $inner = Coded::get(input)?;)*)?
-                        Ok(Self::$variant $({ $($field),* })? $(( $($inner),* ))?)
+                        Ok(Self::$variant $({ $($($($optional,)*)? $field),* })? $(( $($inner),* ))?)
                     })*
                     _ => Err(Malformed(concat!("a variant of ", stringify!($name)))),
                 }
@@ -282,7 +322,7 @@ macro_rules! coded_enum {
     )*};
 }
 
-pub(crate) use {coded_enum, coded_struct};
+pub(crate) use {coded_enum, coded_fields, coded_struct};
 
 #[cfg(test)]
 mod tests {

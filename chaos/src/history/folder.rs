@@ -5,6 +5,7 @@
 //!   scenario.toml  run.json  history.bin  log.bin  events.bin  scans/node-<id>.bin  nodes/…
 //!   verdict.json   junit.xml  report.html
 //!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
+//!   statement.csv                                   (only if notifications can be lost)
 //! ```
 
 use std::collections::BTreeMap;
@@ -108,6 +109,12 @@ impl RunFolder {
         self.root.join("verdict.json")
     }
 
+    /// The provider's statement, in the form of an export from Midtrans' dashboard.
+    #[must_use]
+    pub fn statement(&self) -> PathBuf {
+        self.root.join("statement.csv")
+    }
+
     /// Scratch space of the checker.
     #[must_use]
     pub fn scratch(&self) -> PathBuf {
@@ -168,9 +175,40 @@ pub struct RunFacts {
     /// Absent if the scenario fixed its rate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizing: Option<Sizing>,
+    /// Each run of `stampede reconcile --apply`. Absent unless the scenario can lose notifications.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reconciliations: Option<Vec<ReconcileRun>>,
     /// The plan as resolved from the seed; kept for people and for shrinking, not judged.
     #[serde(default)]
     pub plan: serde_json::Value,
+}
+
+/// One run of `stampede reconcile --apply`. Nothing else writes payments while it runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReconcileRun {
+    /// The highest applied log index before it started.
+    pub after_index: u64,
+    /// The highest applied log index after it ended.
+    pub through_index: u64,
+    /// Its exit code. Absent if it did not end by itself.
+    pub exit: Option<i32>,
+}
+
+impl ReconcileRun {
+    /// The exit code with which it reports that the statement and the ledger still differ.
+    pub const DIFFERS: i32 = 12;
+
+    /// Whether it went through the whole statement.
+    #[must_use]
+    pub const fn is_complete(&self) -> bool {
+        matches!(self.exit, Some(0 | Self::DIFFERS))
+    }
+
+    /// Whether the entry at `log_index` was written while it ran.
+    #[must_use]
+    pub const fn wrote(&self, log_index: u64) -> bool {
+        self.after_index < log_index && log_index <= self.through_index
+    }
 }
 
 /// How the load was scaled to the cluster's measured capacity. All rates are orders a second.

@@ -6,6 +6,7 @@
 //! run, which can never pass.
 
 pub mod active_faults;
+mod books;
 pub mod cluster;
 mod codec;
 pub mod coded;
@@ -15,6 +16,7 @@ mod ids;
 pub mod lists;
 pub mod observed;
 mod payment_id;
+pub mod payments;
 pub mod reader;
 pub mod record;
 pub mod restore;
@@ -24,7 +26,7 @@ pub mod writer;
 pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
-pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder, Sizing};
+pub use folder::{Bounds, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
 pub use ids::{order_id, order_text, series_code, series_text};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use observed::{
@@ -32,6 +34,9 @@ pub use observed::{
     SerialsSeen, SettlementSeen, StampingSeen,
 };
 pub use payment_id::PaymentId;
+pub use payments::{
+    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, withdrawn_idr,
+};
 pub use reader::{HistoryError, HistoryReader};
 pub use record::{
     Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose,

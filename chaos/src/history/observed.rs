@@ -1,5 +1,7 @@
 //! Ledger records exactly as responses and scans showed them.
 
+use super::payment_id::PaymentId;
+use super::payments::ReversalSeen;
 use super::record::{OrderId, PaymentName, Place, SeriesCode, Text};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -30,6 +32,29 @@ pub struct OrderSeen {
     pub issued_at_ms: i64,
     /// Stamps on documents: the first ones of `serials`.
     pub stamped: u32,
+    /// Stamps that a reversal or a correction voided: the last ones of `serials`.
+    pub revoked: u32,
+}
+
+impl OrderSeen {
+    /// The stamps that are issued and not void, whether used or not.
+    #[must_use]
+    pub fn valid_stamps(&self) -> u32 {
+        let serials = self.serials.as_ref().filter(|_| self.state == OrderState::Issued);
+        serials.map_or(0, |serials| serials.quantity.saturating_sub(self.revoked))
+    }
+
+    #[must_use]
+    pub fn face_value_idr(&self) -> i64 {
+        self.amount_idr / i64::from(self.quantity.max(1))
+    }
+
+    /// The value of the stamps that are issued and not void.
+    #[must_use]
+    pub fn valid_value_idr(&self) -> i64 {
+        let revoked_idr = self.face_value_idr().wrapping_mul(self.revoked.into());
+        if self.state == OrderState::Issued { self.amount_idr.wrapping_sub(revoked_idr) } else { 0 }
+    }
 }
 
 /// In the order of the protocol file.
@@ -54,6 +79,13 @@ pub struct PaymentSeen {
     pub recorded_at_ms: i64,
     /// Left out in a scan, which has refunds of their own.
     pub refund: Option<Box<RefundSeen>>,
+    /// The part of the amount that was paid on top of the price.
+    pub fee_idr: i64,
+    pub aliases: Vec<PaymentId>,
+    /// Oldest first.
+    pub reversals: Vec<ReversalSeen>,
+    /// What the buyer has in valid stamps and returned money beyond the amount.
+    pub lost_idr: i64,
 }
 
 /// Refund due for one payment.
@@ -67,6 +99,16 @@ pub struct RefundSeen {
     pub due_at_ms: i64,
     /// `None`: it is due.
     pub settled: Option<SettlementSeen>,
+    /// What partial reversals paid of it, which is no longer part of `amount_idr`.
+    pub returned_idr: i64,
+}
+
+impl RefundSeen {
+    /// The amount that became due.
+    #[must_use]
+    pub const fn total_idr(&self) -> i64 {
+        self.amount_idr.wrapping_add(self.returned_idr)
+    }
 }
 
 /// As the payment's outcome says, or because its order was voided later.
@@ -80,9 +122,17 @@ pub enum RefundReason {
     NoStock,
     /// The payment issued stamps, and they were voided.
     Void,
+    /// The payment issued stamps, which the seller voided for its own fault.
+    SellerFault,
 }
 
 impl RefundReason {
+    /// Whether the payment issued stamps that were voided later.
+    #[must_use]
+    pub const fn is_void(self) -> bool {
+        matches!(self, Self::Void | Self::SellerFault)
+    }
+
     /// Of a payment that issued nothing; `None`: it issued.
     #[must_use]
     pub const fn of(outcome: PaymentOutcome) -> Option<Self> {
@@ -182,4 +232,20 @@ pub struct LedgerTotals {
     pub held_idr: i64,
     pub refunded_idr: i64,
     pub policy_version: u32,
+    pub fees_idr: i64,
+    pub reversed_idr: i64,
+    pub lost_idr: i64,
+    pub reversals: u64,
+    pub corrections: u64,
+}
+
+impl LedgerTotals {
+    /// received + lost - (issued + fees + held + refund due + refunded + reversed), which must be
+    /// 0. The totals are untrusted, so the result can have any size and sign.
+    #[must_use]
+    pub fn unaccounted_idr(&self) -> i128 {
+        let spent =
+            [self.issued_value_idr, self.fees_idr, self.held_idr, self.refund_due_idr, self.refunded_idr, self.reversed_idr];
+        i128::from(self.received_idr) + i128::from(self.lost_idr) - spent.into_iter().map(i128::from).sum::<i128>()
+    }
 }

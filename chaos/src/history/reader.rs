@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn bit_flip_never_assigns_a_payment_to_another_order() {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
-        let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000 };
+        let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000, details: None };
         let purpose = Purpose::Traffic;
         let invoke = Invoke { op: OpId(1), at_ns: 0, intended_ns: 0, session: 1, node: 1, purpose, batch: 0, request };
         let clean = written([Record::Invoke(invoke)]);

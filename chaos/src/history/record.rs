@@ -6,10 +6,12 @@
 
 use ecow::EcoString;
 
+pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
 use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 use super::payment_id::PaymentId;
+use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
 
 /// Short text, kept whole: names, reasons, codes.
 pub type Text = EcoString;
@@ -106,6 +108,11 @@ pub enum Purpose {
     FreshWrite,
     /// A notice that the gateway did not sign: it must be refused, unread.
     Forged,
+    /// A clerk's wrong entry, which is corrected before the true one is sent under the same id.
+    Mistake,
+    /// A write that `stampede reconcile` or a node may make on the tool's behalf. The tool sees no
+    /// response to it.
+    Indirect,
 }
 
 /// Written before the call is sent.
@@ -160,6 +167,22 @@ pub enum Request {
         payment: PaymentName,
         order: OrderId,
         amount_idr: i64,
+        /// Build it with [`PaymentDetails::stated`].
+        details: Option<Box<PaymentDetails>>,
+    },
+    ReversePayment {
+        payment: PaymentName,
+        reference: Text,
+        kind: ReversalKind,
+        amount: ReversedAmount,
+    },
+    CorrectEntry {
+        payment: PaymentName,
+        entry: Place,
+        reason: Text,
+    },
+    VoidForSellerFault {
+        order: OrderId,
     },
     CancelOrder {
         order: OrderId,
@@ -214,6 +237,9 @@ impl Request {
             | Self::OpenSeriesWithFloor { .. }
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. }
             | Self::CancelOrder { .. }
             | Self::VoidOrder { .. }
             | Self::StampDocument { .. }
@@ -310,6 +336,10 @@ pub enum WriteAnswer {
     },
     RefundSettled,
     PolicySet,
+    Reversed(Box<PaymentReversed>),
+    /// The response to a gateway's notification of a reversal.
+    ReversalNoticed(ReversalEffect),
+    Corrected(Box<CorrectionSeen>),
 }
 
 impl WriteAnswer {
@@ -369,35 +399,5 @@ pub enum ReadAnswer {
     Payments {
         payments: Vec<PaymentSeen>,
         next_page_token: Text,
-    },
-}
-
-/// The simulated payment provider's own books.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ProviderEvent {
-    pub at_ns: u64,
-    pub payment: PaymentName,
-    pub order: OrderId,
-    pub amount_idr: i64,
-    pub step: ProviderStep,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ProviderStep {
-    ChargeAccepted,
-    /// A refund was paid out under this reference.
-    PaidOut {
-        reference: Text,
-    },
-    /// The n-th delivery, from 1, is op `op`.
-    NoticeSent {
-        nth: u32,
-        op: OpId,
-    },
-    /// `accepted`: the provider counts it as delivered (2xx) and will not repeat it for want of an answer.
-    NoticeAnswered {
-        nth: u32,
-        op: OpId,
-        accepted: bool,
     },
 }

@@ -1,6 +1,10 @@
 //! Conversion from generated protocol types to history records. `None` means that the response
 //! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
+mod payments;
+
+pub use payments::*;
+
 use super::cluster::NodeRole;
 use super::observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
@@ -84,6 +88,7 @@ pub fn order(wire: &v1::Order) -> Option<OrderSeen> {
         paid_by: wire.paid_by.as_ref().map(payment_name),
         issued_at_ms: wire.issued_at_ms,
         stamped: wire.stamped,
+        revoked: wire.revoked,
     })
 }
 
@@ -100,12 +105,16 @@ pub fn payment(wire: &v1::Payment) -> Option<PaymentSeen> {
             Some(owed) => Some(refund(owed)?.into()),
             None => None,
         },
+        fee_idr: wire.fee_idr,
+        aliases: wire.aliases.iter().map(|id| id.as_str().into()).collect(),
+        reversals: wire.reversals.iter().map(reversal).collect::<Option<_>>()?,
+        lost_idr: wire.lost_idr,
     })
 }
 
 fn refund_reason(wire: i32) -> Option<RefundReason> {
     match v1::RefundReason::try_from(wire).ok()? {
-        v1::RefundReason::Unspecified | v1::RefundReason::SellerFault => None,
+        v1::RefundReason::Unspecified => None,
         v1::RefundReason::OrderUnknown => Some(RefundReason::OrderUnknown),
         v1::RefundReason::OrderCancelled => Some(RefundReason::OrderCancelled),
         v1::RefundReason::OrderVoided => Some(RefundReason::OrderVoided),
@@ -113,6 +122,7 @@ fn refund_reason(wire: i32) -> Option<RefundReason> {
         v1::RefundReason::WrongAmount => Some(RefundReason::WrongAmount),
         v1::RefundReason::NoStock => Some(RefundReason::NoStock),
         v1::RefundReason::Void => Some(RefundReason::Void),
+        v1::RefundReason::SellerFault => Some(RefundReason::SellerFault),
     }
 }
 
@@ -129,6 +139,7 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
         reason: refund_reason(wire.reason)?,
         due: place(wire.due?),
         due_at_ms: wire.due_at_ms,
+        returned_idr: wire.returned_idr,
         settled: match &wire.settled {
             Some(settled) => Some(settlement(settled)?),
             None => None,
@@ -182,6 +193,11 @@ pub fn totals(wire: &admin::Totals) -> LedgerTotals {
         held_idr: wire.held_idr,
         refunded_idr: wire.refunded_idr,
         policy_version: wire.policy_version,
+        fees_idr: wire.fees_idr,
+        reversed_idr: wire.reversed_idr,
+        lost_idr: wire.lost_idr,
+        reversals: wire.reversals,
+        corrections: wire.corrections,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Policy, Refund, Settled};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Text};
+use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Text, withdrawn_idr};
 
 impl Ledger {
     /// The policy in force, and its version.
@@ -16,41 +16,46 @@ impl Ledger {
         Settled { place, at_ms: self.now_ms }
     }
 
-    pub(super) fn void_order(&mut self, place: Place, id: OrderId) -> Reply {
+    /// `reason` says whose void it is: the buyer's or the seller's.
+    pub(super) fn void_order(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Reply {
         let Some(order) = self.orders.get(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
-        let Some(Issued { paid_by, at_ms, documents, .. }) = order.issued.as_deref() else {
+        let Some(Issued { paid_by, at_ms, documents, revoked, .. }) = order.issued.as_deref() else {
             return refused(place, "ORDER_NOT_ISSUED", vec![]);
         };
         if let (OrderState::Voided, Some(voided)) = (order.state, order.settled) {
-            let refund_idr = self.refunds[paid_by].amount_idr;
+            // A buyer's void owes nothing if the gateway has already returned its share.
+            let owed = self.refunds.get(paid_by).map(|refund| (refund.reason, refund.amount_idr + refund.returned_idr));
+            let (voided_for, refund_idr) = owed.unwrap_or((RefundReason::Void, 0));
+            if *revoked == order.quantity || voided_for != reason {
+                return refused(place, "ORDER_VOIDED", vec![]);
+            }
             return replay(voided.place, Answer::Voided { refund_idr });
         }
         if !documents.is_empty() {
             return refused(place, "ORDER_STAMPED", vec![]);
         }
-        let policy = self.policy().1;
+        let (policy, is_buyers) = (self.policy().1, reason == RefundReason::Void);
         // The last moment of the window is within.
-        if self.now_ms > at_ms.saturating_add(policy.void_window_ms) {
+        if is_buyers && self.now_ms > at_ms.saturating_add(policy.void_window_ms) {
             return refused(place, "VOID_WINDOW_CLOSED", vec![]);
         }
-        let (paid_by, amount_idr) = (paid_by.clone(), order.amount_idr);
-        let (series, quantity) = self.leave_state(id, OrderState::Voided, place);
-        let (series, quantity) = (self.series.get_mut(&series).expect("of an order"), u64::from(quantity));
-        series.issued -= quantity;
-        series.voided += quantity;
-        let refund_idr = refund_amount(amount_idr, policy.void_refund_percent);
-        let totals = &mut self.totals;
-        totals.orders_voided += 1;
-        totals.serials_issued -= quantity;
-        totals.serials_voided += quantity;
-        totals.issued_value_idr -= amount_idr;
-        totals.held_idr += amount_idr - refund_idr;
-        self.owe(place, &paid_by, id, refund_idr, RefundReason::Void);
+        let (paid_by, stamps) = (paid_by.clone(), order.valid_stamps());
+        let (payment, before) = (&self.payments[&paid_by], self.balance(&paid_by));
+        let share_idr =
+            if is_buyers { refund_amount(order.amount_idr, policy.void_refund_percent) } else { payment.amount_idr };
+        let refund_idr = (share_idr - withdrawn_idr(&payment.reversals)).max(0);
+        self.count_as_void(id, stamps);
+        self.leave_state(id, OrderState::Voided, place);
+        self.totals.orders_voided += 1;
+        if refund_idr > 0 {
+            self.owe(place, &paid_by, id, refund_idr, reason);
+        }
+        self.rebalance(&paid_by, before);
         executed(place, Answer::Voided { refund_idr })
     }
 
     pub(super) fn owe(&mut self, place: Place, payment: &PaymentName, order: OrderId, amount_idr: i64, reason: RefundReason) {
-        let refund = Refund { order, amount_idr, reason, due: self.now(place), settled: None };
+        let refund = Refund { order, amount_idr, reason, due: self.now(place), settled: None, returned_idr: 0 };
         self.refunds.insert(payment.clone(), refund);
         self.refunds_due.insert(place, payment.clone());
         self.totals.refunds_due += 1;
@@ -70,7 +75,7 @@ impl Ledger {
             return refused(place, "ORDER_VOIDED", vec![]);
         }
         let next = issued.documents.len();
-        if next >= order.quantity as usize {
+        if next >= (order.quantity - issued.revoked) as usize {
             return refused(place, "ORDER_EXHAUSTED", vec![]);
         }
         let answer = stamp(next);
@@ -80,8 +85,7 @@ impl Ledger {
     }
 
     pub(super) fn settle_refund(&mut self, place: Place, payment: &PaymentName, amount_idr: i64, reference: &Text) -> Reply {
-        let now = self.now(place);
-        let Some(refund) = self.refunds.get_mut(payment) else { return refused(place, "REFUND_UNKNOWN", vec![]) };
+        let Some(refund) = self.refunds.get(payment) else { return refused(place, "REFUND_UNKNOWN", vec![]) };
         if let Some((there, settled)) = &refund.settled {
             let differs = differing(&[("amount_idr", refund.amount_idr != amount_idr), ("reference", there != reference)]);
             return if differs.is_empty() {
@@ -93,13 +97,20 @@ impl Ledger {
         if refund.amount_idr != amount_idr {
             return refused(place, "REFUND_AMOUNT_WRONG", vec![]);
         }
+        self.settle(place, payment, reference);
+        executed(place, Answer::RefundSettled)
+    }
+
+    /// Records that a refund that is due was paid out.
+    pub(super) fn settle(&mut self, place: Place, payment: &PaymentName, reference: &Text) {
+        let now = self.now(place);
+        let refund = self.refunds.get_mut(payment).expect("looked up by the caller");
         refund.settled = Some((reference.clone(), now));
         self.refunds_due.remove(&refund.due.place);
         self.totals.refunds_due -= 1;
         self.totals.refunds_settled += 1;
-        self.totals.refund_due_idr -= amount_idr;
-        self.totals.refunded_idr += amount_idr;
-        executed(place, Answer::RefundSettled)
+        self.totals.refund_due_idr -= refund.amount_idr;
+        self.totals.refunded_idr += refund.amount_idr;
     }
 
     pub(super) fn set_policy(&mut self, place: Place, version: u32, percent: u32, window_ms: i64) -> Reply {

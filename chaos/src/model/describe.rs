@@ -1,6 +1,8 @@
 //! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
-use crate::history::{OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, WriteAnswer, Written};
+use crate::history::{
+    OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, ReversalEffect, WriteAnswer, Written,
+};
 use crate::model::{Answer, LoggedCommand, order_text, series_text};
 
 pub(crate) fn request(request: &Request) -> String {
@@ -15,9 +17,15 @@ pub(crate) fn request(request: &Request) -> String {
         Request::PlaceOrder { order, account, series, quantity } => {
             format!("place order {} of {account}: {quantity} of {}", order_text(*order), series_text(*series))
         }
-        Request::RecordPayment { payment, order, amount_idr } => {
-            format!("record payment {} of {amount_idr} IDR for order {}", name(payment), order_text(*order))
+        Request::RecordPayment { payment, order, amount_idr, details } => {
+            let details = details.as_ref().map(|details| format!(" with {details:?}")).unwrap_or_default();
+            format!("record payment {} of {amount_idr} IDR for order {}{details}", name(payment), order_text(*order))
         }
+        Request::ReversePayment { payment, reference, kind, amount } => {
+            format!("record {} {reference} of payment {}: {amount:?}", kind.name(), name(payment))
+        }
+        Request::CorrectEntry { payment, entry, .. } => format!("correct the entry at {entry} of payment {}", name(payment)),
+        Request::VoidForSellerFault { order } => format!("void order {} for the seller's fault", order_text(*order)),
         Request::CancelOrder { order } => format!("cancel order {}", order_text(*order)),
         Request::VoidOrder { order } => format!("void order {}", order_text(*order)),
         Request::StampDocument { order, document } => {
@@ -76,6 +84,8 @@ pub(crate) const fn purpose(purpose: Purpose) -> &'static str {
         Purpose::Ask => "resolved after the heal",
         Purpose::FreshWrite => "fresh write after the heal",
         Purpose::Forged => "forged notification",
+        Purpose::Mistake => "deliberate wrong entry",
+        Purpose::Indirect => "made on the tool's behalf",
     }
 }
 
@@ -115,7 +125,15 @@ pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
         WriteAnswer::Stamped { series, number, .. } => Answer::Stamped { series, number },
         WriteAnswer::RefundSettled => Answer::RefundSettled,
         WriteAnswer::PolicySet => Answer::PolicySet,
+        WriteAnswer::Reversed(ref reversed) => Answer::Reversed(reversed.clone()),
+        WriteAnswer::ReversalNoticed(effect) => return reversal(effect),
+        WriteAnswer::Corrected(ref correction) => Answer::Corrected(correction.clone()),
     })
+}
+
+fn reversal(ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr }: ReversalEffect) -> String {
+    let effect = format!("{refund_part_idr} IDR paid a refund, {stamps_voided} stamps voided, {loss_idr} IDR lost");
+    format!("{} of {amount_idr} IDR: {effect}", kind.name())
 }
 
 pub(crate) fn model_answer(answer: &Answer) -> String {
@@ -131,6 +149,11 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         Answer::Stamped { series, number } => format!("stamped with {}-{number}", series_text(*series)),
         Answer::RefundSettled => "refund settled".into(),
         Answer::PolicySet => "policy set".into(),
+        Answer::Reversed(reversed) => reversal(reversed.reversal.effect),
+        Answer::Corrected(correction) => {
+            let (amount_idr, stamps, loss_idr) = (correction.amount_idr, correction.stamps_voided, correction.loss_idr);
+            format!("entry of {amount_idr} IDR corrected: {stamps} stamps voided, {loss_idr} IDR lost")
+        }
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),
         Answer::RestoreRecorded => "restore recorded".into(),
         Answer::SerialsSkipped { first_number, end_number } => format!("serials {first_number}..{end_number} skipped"),

@@ -2,11 +2,27 @@
 
 use super::reply::{Answer, Reply};
 use super::{LoggedCommand, order_text, series_text};
-use crate::history::{OrderId, PaymentName, Request, wire};
+use crate::history::{OrderId, PaymentDetails, PaymentName, Request, Text, wire};
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::{admin, v1};
 
-/// `None` of a refusal and of a replay: nothing happened.
+/// All events of a command, in order. A reversal or a correction is followed by the events of its
+/// effects.
+pub fn events_of(request: &Request, reply: &Reply) -> impl Iterator<Item = Event> + use<> {
+    let effects = match &reply.answer {
+        _ if reply.replayed => [None, None],
+        Answer::Reversed(reversed) => {
+            let (payment, reversal) = (&reversed.payment, &reversed.reversal);
+            let settlement = || settled(payment, reversal.effect.refund_part_idr, &reversal.reference);
+            [reversal.voids_order.then(|| voided(reversed.order, 0)), reversal.settles_refund.then(settlement)]
+        }
+        Answer::Corrected(correction) => [correction.voids_order.then(|| voided(correction.order, 0)), None],
+        _ => [None, None],
+    };
+    event_of(request, reply).into_iter().chain(effects.into_iter().flatten())
+}
+
+/// The command's own event. `None` for a refusal and for a replay: nothing happened.
 #[must_use]
 pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
     if reply.replayed || !reply.answer.has_effect() {
@@ -26,7 +42,7 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 expires_at_ms: *expires_at_ms,
             })
         }
-        (Request::RecordPayment { payment, order, amount_idr }, Answer::Recorded { outcome, serials }) => {
+        (Request::RecordPayment { payment, order, amount_idr, details }, Answer::Recorded { outcome, serials }) => {
             let serials = serials.map(|(series, first_number, quantity)| v1::SerialRange {
                 series_code: series_text(series),
                 first_number,
@@ -34,19 +50,20 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 codes: Vec::new(),
             });
             Event::PaymentRecorded(admin::PaymentRecorded {
-                payment: Some(name(payment)),
+                payment: Some(wire::name_message(payment)),
                 order_id: order_text(*order),
                 amount_idr: *amount_idr,
-                // The protocol counts from 1.
-                outcome: *outcome as i32 + 1,
+                outcome: wire::outcome_number(*outcome),
                 serials,
-                fee_idr: 0,
+                fee_idr: PaymentDetails::fee_of(details.as_deref()),
             })
         }
         (Request::CancelOrder { order }, _) => Event::OrderCancelled(ended(*order)),
-        (Request::VoidOrder { order }, Answer::Voided { refund_idr }) => {
-            Event::OrderVoided(admin::OrderVoided { order_id: order_text(*order), refund_idr: *refund_idr })
+        (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, Answer::Voided { refund_idr }) => {
+            voided(*order, *refund_idr)
         }
+        (_, Answer::Reversed(reversed)) => Event::PaymentReversed(wire::payment_reversed_message(reversed)),
+        (_, Answer::Corrected(correction)) => Event::EntryCorrected(wire::correction_message(correction)),
         (Request::StampDocument { order, document }, Answer::Stamped { series, number }) => {
             Event::DocumentStamped(admin::DocumentStamped {
                 order_id: order_text(*order),
@@ -55,11 +72,7 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 number: *number,
             })
         }
-        (Request::SettleRefund { payment, amount_idr, reference }, _) => {
-            let v1::PaymentName { gateway, payment_id } = name(payment);
-            let (amount_idr, reference) = (*amount_idr, reference.to_string());
-            Event::RefundSettled(admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference })
-        }
+        (Request::SettleRefund { payment, amount_idr, reference }, _) => settled(payment, *amount_idr, reference),
         (Request::SetPolicy { version, void_refund_percent, void_window_ms }, _) => Event::PolicySet(admin::SetPolicyRequest {
             version: *version,
             void_refund_percent: *void_refund_percent,
@@ -94,6 +107,11 @@ fn ended(order: OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order_text(order) }
 }
 
-fn name(payment: &PaymentName) -> v1::PaymentName {
-    v1::PaymentName { gateway: payment.gateway.to_string(), payment_id: payment.payment_id.to_string() }
+fn voided(order: OrderId, refund_idr: i64) -> Event {
+    Event::OrderVoided(admin::OrderVoided { order_id: order_text(order), refund_idr })
+}
+
+fn settled(payment: &PaymentName, amount_idr: i64, reference: &Text) -> Event {
+    let v1::PaymentName { gateway, payment_id } = wire::name_message(payment);
+    Event::RefundSettled(admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.to_string() })
 }

@@ -7,7 +7,8 @@ use std::ops::Range;
 use super::log::LoggedCommand;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
-    Digest, LedgerTotals, OrderId, OrderState, PaymentName, PaymentOutcome, Place, RefundReason, Request, SeriesCode, Text,
+    CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason,
+    Request, ReversalSeen, SeriesCode, Text,
 };
 use crate::util::hash::{Map, Table};
 
@@ -34,7 +35,7 @@ impl Series {
         self.issued + self.voided
     }
 
-    fn free(&self) -> u64 {
+    pub(super) fn free(&self) -> u64 {
         self.remaining().saturating_sub(self.reserved)
     }
 }
@@ -61,6 +62,18 @@ pub struct Order {
     pub issued: Option<Box<Issued>>,
 }
 
+impl Order {
+    /// The stamps that are issued and not void, whether used or not.
+    #[must_use]
+    pub fn valid_stamps(&self) -> u32 {
+        self.issued.as_ref().filter(|_| self.state == OrderState::Issued).map_or(0, |issued| self.quantity - issued.revoked)
+    }
+
+    pub(super) fn value_of(&self, stamps: u32) -> i64 {
+        self.amount_idr / i64::from(self.quantity) * i64::from(stamps)
+    }
+}
+
 #[derive(Debug, Clone)]
 pub struct Issued {
     pub first_number: u64,
@@ -68,6 +81,10 @@ pub struct Issued {
     pub at_ms: i64,
     /// The n-th is on the n-th stamp.
     pub documents: Vec<(Digest, Settled)>,
+    /// The last stamps, which a reversal or a correction voided.
+    pub revoked: u32,
+    /// When the latest of them was voided.
+    pub revoked_at_ms: i64,
 }
 
 #[derive(Debug, Clone)]
@@ -77,6 +94,13 @@ pub struct Payment {
     pub outcome: PaymentOutcome,
     pub recorded: Place,
     pub recorded_at_ms: i64,
+    /// The part of the amount that was paid on top of the price.
+    pub fee_idr: i64,
+    pub aliases: Vec<PaymentId>,
+    /// Oldest first.
+    pub reversals: Vec<ReversalSeen>,
+    /// What the buyer has in valid stamps and returned money beyond the amount.
+    pub lost_idr: i64,
 }
 
 /// Refund due for one payment.
@@ -88,6 +112,8 @@ pub struct Refund {
     pub due: Settled,
     /// With the transfer's name.
     pub settled: Option<(Text, Settled)>,
+    /// What partial reversals paid of it, which is no longer part of `amount_idr`.
+    pub returned_idr: i64,
 }
 
 /// What a void gives back, and until when.
@@ -115,6 +141,10 @@ pub struct Ledger {
     pub refunds: BTreeMap<PaymentName, Refund>,
     /// Not settled, oldest first. (A command makes one refund due at most.)
     pub refunds_due: BTreeMap<Place, PaymentName>,
+    /// The name under which the payment with each alias is recorded.
+    pub aliases: Map<PaymentName, PaymentName>,
+    /// By the position of the wrong entry.
+    pub corrections: BTreeMap<Place, CorrectionSeen>,
     /// Version n stands at n - 1.
     pub policies: Vec<Policy>,
     pub totals: LedgerTotals,
@@ -176,9 +206,16 @@ impl Ledger {
             Request::PlaceOrder { order, account, series, quantity } => {
                 self.place_order(place, *order, account, *series, *quantity)
             }
-            Request::RecordPayment { payment, order, amount_idr } => self.record_payment(place, payment, *order, *amount_idr),
+            Request::RecordPayment { payment, order, amount_idr, details } => {
+                self.record_payment(place, payment, *order, *amount_idr, details.as_deref())
+            }
+            Request::ReversePayment { payment, reference, kind, amount } => {
+                self.reverse_payment(place, payment, reference, *kind, *amount)
+            }
+            Request::CorrectEntry { payment, entry, reason } => self.correct_entry(place, payment, *entry, reason),
+            Request::VoidForSellerFault { order } => self.void_order(place, *order, RefundReason::SellerFault),
             Request::CancelOrder { order } => self.cancel_order(place, *order),
-            Request::VoidOrder { order } => self.void_order(place, *order),
+            Request::VoidOrder { order } => self.void_order(place, *order, RefundReason::Void),
             Request::StampDocument { order, document } => self.stamp_document(place, *order, *document),
             Request::SettleRefund { payment, amount_idr, reference } => {
                 self.settle_refund(place, payment, *amount_idr, reference)
@@ -262,66 +299,19 @@ impl Ledger {
         executed(place, Answer::Placed { amount_idr, expires_at_ms })
     }
 
-    fn record_payment(&mut self, place: Place, name: &PaymentName, id: OrderId, amount_idr: i64) -> Reply {
-        if let Some(there) = self.payments.get(name) {
-            let differs = differing(&[("order_id", there.order != id), ("amount_idr", there.amount_idr != amount_idr)]);
-            let serials = (there.outcome == PaymentOutcome::Applied).then(|| self.serials(there.order));
-            let answer = Answer::Recorded { outcome: there.outcome, serials };
-            return if differs.is_empty() {
-                replay(there.recorded, answer)
-            } else {
-                refused(place, "PAYMENT_ID_REUSED", differs)
-            };
-        }
-        let outcome = self.payment_outcome(id, amount_idr);
-        let serials = (outcome == PaymentOutcome::Applied).then(|| {
-            self.issue(place, id, name.clone());
-            self.serials(id)
-        });
-        self.totals.received_idr += amount_idr;
-        if serials.is_some() {
-            self.totals.payments_applied += 1;
-            self.totals.issued_value_idr += amount_idr;
-        }
-        if let Some(reason) = RefundReason::of(outcome) {
-            self.totals.payments_refund_due += 1;
-            self.owe(place, name, id, amount_idr, reason);
-        }
-        let payment = Payment { order: id, amount_idr, outcome, recorded: place, recorded_at_ms: self.now_ms };
-        self.payments.insert(name.clone(), payment);
-        executed(place, Answer::Recorded { outcome, serials })
-    }
-
-    fn payment_outcome(&self, id: OrderId, amount_idr: i64) -> PaymentOutcome {
-        let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
-        let too_few = |stock: fn(&Series) -> u64| {
-            self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
-        };
-        match order.state {
-            OrderState::Cancelled => PaymentOutcome::OrderCancelled,
-            OrderState::Voided => PaymentOutcome::OrderVoided,
-            OrderState::Issued => PaymentOutcome::AlreadyPaid,
-            _ if order.amount_idr != amount_idr => PaymentOutcome::WrongAmount,
-            OrderState::Expired if too_few(Series::free) => PaymentOutcome::NoStock,
-            // Only a gap can take stamps that are reserved.
-            OrderState::AwaitingPayment if too_few(Series::remaining) => PaymentOutcome::NoStock,
-            OrderState::Expired | OrderState::AwaitingPayment => PaymentOutcome::Applied,
-        }
-    }
-
-    fn issue(&mut self, place: Place, id: OrderId, paid_by: PaymentName) {
+    pub(super) fn issue(&mut self, place: Place, id: OrderId, paid_by: PaymentName) {
         let (code, quantity) = self.leave_state(id, OrderState::Issued, place);
         self.totals.orders_issued += 1;
         self.totals.serials_issued += u64::from(quantity);
         let series = self.series.get_mut(&code).expect("an order's series was there when it was placed");
         let first_number = series.next_number();
         series.issued += u64::from(quantity);
-        let issued = Issued { first_number, paid_by, at_ms: self.now_ms, documents: Vec::new() };
+        let issued = Issued { first_number, paid_by, at_ms: self.now_ms, documents: Vec::new(), revoked: 0, revoked_at_ms: 0 };
         self.orders.get_mut(&id).expect("looked up by the caller").issued = Some(Box::new(issued));
     }
 
     /// Of an order that was issued.
-    fn serials(&self, id: OrderId) -> (SeriesCode, u64, u32) {
+    pub(super) fn serials(&self, id: OrderId) -> (SeriesCode, u64, u32) {
         let order = &self.orders[&id];
         let issued = order.issued.as_ref().expect("a payment was applied to it");
         (order.series, issued.first_number, order.quantity)

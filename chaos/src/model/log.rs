@@ -244,18 +244,16 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::OpenSeries(open) => wire::open_series(&open)?,
         // No drill rotates the serial key.
         Command::RotateSerialKey(_) => return None,
-        Command::ReversePayment(_) | Command::CorrectEntry(_) | Command::VoidForSellerFault(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),
             series: series_code(&place.series_code)?,
             quantity: place.quantity,
         },
-        Command::RecordPayment(record) => Request::RecordPayment {
-            payment: PaymentName { gateway: record.gateway.into(), payment_id: record.payment_id.into() },
-            order: order_id(&record.order_id)?,
-            amount_idr: record.amount_idr,
-        },
+        Command::RecordPayment(record) => wire::record_payment(&record)?,
+        Command::ReversePayment(reverse) => wire::reverse_payment(&reverse)?,
+        Command::CorrectEntry(correct) => wire::correct_entry(&correct)?,
+        Command::VoidForSellerFault(void) => Request::VoidForSellerFault { order: order_id(&void.order_id)? },
         Command::CancelOrder(cancel) => Request::CancelOrder { order: order_id(&cancel.order_id)? },
         Command::VoidOrder(void) => Request::VoidOrder { order: order_id(&void.order_id)? },
         Command::StampDocument(stamp) => {

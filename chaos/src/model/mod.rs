@@ -6,16 +6,20 @@
 //! every position, the log order explains every response.
 
 mod after_issue;
+mod balance;
+mod corrections;
 pub(super) mod describe;
 mod event;
 mod ledger;
 mod log;
+mod payments;
 mod reply;
 mod restore;
+mod reversals;
 pub mod serial_code;
 
 pub use crate::history::{order_id, order_text, series_code, series_text};
-pub use event::{event_of, expired, restore_event};
+pub use event::{event_of, events_of, expired, restore_event};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
 pub use log::{Entry, Log, LoggedCommand, Outline};
 pub use reply::{Answer, Reply};

@@ -1,7 +1,7 @@
 //! Expected result of a command.
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{OrderId, PaymentOutcome, Place, SeriesCode, Text};
+use crate::history::{CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, SeriesCode, Text};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
@@ -33,6 +33,8 @@ pub enum Answer {
     },
     RefundSettled,
     PolicySet,
+    Reversed(Box<PaymentReversed>),
+    Corrected(Box<CorrectionSeen>),
     /// Oldest expiry first.
     Expired {
         orders: Vec<OrderId>,
@@ -59,6 +61,7 @@ coded_enum! {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled,
         5 Voided { refund_idr }, 6 Stamped { series, number }, 7 RefundSettled, 8 PolicySet, 9 Expired { orders },
         10 Refused { reason, differs }, 11 RestoreRecorded, 12 SerialsSkipped { first_number, end_number },
+        13 Reversed(reversed), 14 Corrected(correction),
     }
 }
 

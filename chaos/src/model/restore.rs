@@ -80,7 +80,7 @@ mod tests {
 
     fn pay(order: u8) -> Request {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: format!("p-{order}").into() };
-        Request::RecordPayment { payment, order: [order; 16], amount_idr: 2 }
+        Request::RecordPayment { payment, order: [order; 16], amount_idr: 2, details: None }
     }
 
     /// Of the numbers 100 to 109, the first two are issued to order 1, and two are reserved for

@@ -50,6 +50,9 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         grouped(verdict.orders_issued),
         format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s),
     )];
+    if let Some(recovered) = verdict.payments_recovered {
+        tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
+    }
     if let Some(latency) = verdict.latency_ms {
         tiles.push((
             "write latency, p99",

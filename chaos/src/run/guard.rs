@@ -104,7 +104,8 @@ impl MoneyGuard {
 pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> {
     let newest = statuses.iter().map(|(_, status)| status).max_by_key(|status| status.applied_index)?;
     let totals = newest.totals?;
-    let settled_idr = totals.issued_value_idr.saturating_add(totals.held_idr).saturating_add(totals.refunded_idr);
+    let settled = [totals.issued_value_idr, totals.fees_idr, totals.held_idr, totals.refunded_idr, totals.reversed_idr];
+    let settled_idr = settled.into_iter().fold(0, i64::saturating_add).saturating_sub(totals.lost_idr);
     // If more was settled than received, the checker reports it (V6).
     Some(totals.received_idr.saturating_sub(settled_idr).try_into().unwrap_or(0))
 }

@@ -16,6 +16,7 @@ pub mod outcome;
 mod phases;
 pub mod progress;
 pub mod recheck;
+mod reconcile;
 mod settle;
 mod sizing;
 pub mod tui;
@@ -31,7 +32,7 @@ use anyhow::Context;
 
 use crate::cluster::{Cluster, Nodes};
 use crate::history::folder::DRILLS;
-use crate::history::{HistoryWriter, RunClock, RunFolder};
+use crate::history::{HistoryWriter, ReconcileRun, RunClock, RunFolder};
 use crate::host::undo;
 use crate::limits;
 use crate::scenario::Scenario;
@@ -109,6 +110,8 @@ pub struct RunProblems {
     pub problems: Vec<String>,
     /// Processes, mounts, loop devices and namespaces of the run that are still there.
     pub left_behind: Vec<String>,
+    /// How each run of `stampede reconcile` ended, which V25 checks.
+    pub reconciliations: Vec<ReconcileRun>,
 }
 
 /// # Errors

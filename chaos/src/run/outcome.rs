@@ -178,6 +178,9 @@ fn print_verdict(verdict: &Verdict) {
         say!("load    {sizing}");
     }
     say!("orders  {} issued, {} orders/s over {} s of traffic", verdict.orders_issued, verdict.orders_per_s, verdict.traffic_s);
+    if let Some(recovered) = verdict.payments_recovered {
+        say!("money   {recovered} payments recovered by reconciliation");
+    }
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
         say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak {peak_per_s}");
     }

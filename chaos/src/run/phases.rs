@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::disaster::Rehearsal;
+use super::reconcile::reconcile;
 use super::settle::{converge, place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
@@ -109,6 +110,7 @@ pub(super) async fn run_phases(
     aftermath.problems.extend(scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)));
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);
+    facts.reconciliations.iter_mut().for_each(|runs| runs.clone_from(&aftermath.reconciliations));
     facts.write(folder).context("writing run.json")?;
     ensure!(!market.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
@@ -145,6 +147,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         command: options.command.clone(),
         versions: [("stampede-chaos".to_owned(), tool_version), ("stampede".to_owned(), node_version)].into(),
         sizing: None,
+        reconciliations: scenario.traffic.loses_notices().then(Vec::new),
         plan: json!({
             "buyers": scenario.buyers(),
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
@@ -156,7 +159,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
 
 impl RunProblems {
     /// Records an error as a problem, and returns `None` for it.
-    fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
+    pub(super) fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
         result.map_err(|error| self.problems.push(format!("{error:#}"))).ok()
     }
 
@@ -259,6 +262,9 @@ impl Phases<'_> {
         // call that is absent never took effect.
         wait_out_abandoned_calls(self.market).await;
         aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
+        if scenario.traffic.loses_notices() {
+            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, aftermath).await?;
+        }
         self.enter("ask", Phase::Ask)?;
         resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
         self.enter("drain", Phase::Drain)?;
@@ -287,7 +293,7 @@ impl BackgroundActors {
             operator::set_policy(&operators_market, &policy).await
         });
         let share = scenario.traffic.shares.settle_refund;
-        let clerk = Clerk::new(market, seed, share);
+        let clerk = Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
         let clerk =
             tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await } });

@@ -73,14 +73,15 @@ pub(super) async fn resolve_unknowns(market: &Workload, bound: Duration) -> Resu
 fn lookup_for(request: &Request) -> Option<Request> {
     let consistency = Consistency::Linearizable;
     match request {
-        Request::PlaceOrder { order, .. } | Request::CancelOrder { order } | Request::VoidOrder { order } => {
-            Some(Request::GetOrder { order: *order, consistency })
-        }
-        Request::RecordPayment { payment, .. } | Request::SettleRefund { payment, .. } => {
-            Some(Request::GetPayment { payment: payment.clone(), consistency })
-        }
+        Request::PlaceOrder { order, .. }
+        | Request::CancelOrder { order }
+        | Request::VoidOrder { order }
+        | Request::VoidForSellerFault { order } => Some(Request::GetOrder { order: *order, consistency }),
+        Request::RecordPayment { payment, .. }
+        | Request::SettleRefund { payment, .. }
+        | Request::ReversePayment { payment, .. } => Some(Request::GetPayment { payment: payment.clone(), consistency }),
         Request::SetPolicy { .. } => Some(Request::GetPolicy),
-        Request::StampDocument { .. } => Some(request.clone()),
+        Request::StampDocument { .. } | Request::CorrectEntry { .. } => Some(request.clone()),
         Request::OpenSeries { .. }
         | Request::OpenSeriesWithFloor { .. }
         | Request::GetOrder { .. }
@@ -119,7 +120,7 @@ pub(super) async fn place_fresh_orders(
             continue;
         }
         let mut charge = buyer.payments[0].clone();
-        (charge.notice_delay_ms, charge.repeat_after_ms) = (0, None);
+        (charge.notice_delay_ms, charge.repeat_after_ms, charge.loss, charge.overtaken_by) = (0, None, None, None);
         let answer = tokio::time::timeout(scenario.bounds.known.get(), market.provider.charge(market, charge)).await;
         ensure!(matches!(answer, Ok(Ok(Outcome::Written(_)))), "a fresh payment did not succeed after the heal: {answer:?}");
     }

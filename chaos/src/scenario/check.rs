@@ -23,6 +23,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_clients(scenario)?;
     check_faults(scenario)?;
     check_tls(scenario)?;
+    check_incidents(scenario)?;
     disaster::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
     ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
@@ -156,6 +157,24 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
     let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
     ensure!(!(has_tls && changes_programs), "cluster.tls cannot be combined with an upgrade: feature level 0 has no roles");
+    Ok(())
+}
+
+fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
+    let (traffic, shares) = (&scenario.traffic, &scenario.traffic.shares);
+    if let Some(span) = traffic.notice_retry_max {
+        check_span_range("traffic.notice_retry_max", span, Duration::from_millis(1), limits::DELAY_MAX)?;
+    }
+    let together = shares.reversal.ppm() + shares.wrong_entry.ppm() + shares.seller_fault.ppm();
+    ensure!(together <= Share::WHOLE, "traffic.shares: reversal, wrong_entry and seller_fault together must be at most 100%");
+    if traffic.reconcile {
+        ensure!(traffic.loses_notices(), "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice");
+        ensure!(!scenario.cluster.tls, "traffic.reconcile cannot be combined with cluster.tls");
+    }
+    let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    ensure!(!changes_programs, "traffic.{key} cannot be combined with an upgrade, which starts at feature level 0");
+    ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
 }
 

@@ -56,7 +56,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 41] = [
+pub const BUILT_IN: [(&str, &str); 42] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
@@ -81,6 +81,7 @@ pub const BUILT_IN: [(&str, &str); 41] = [
     ("lose-majority", include_str!("../../scenarios/lose-majority.toml")),
     ("lossy-links", include_str!("../../scenarios/lossy-links.toml")),
     ("lost-disk", include_str!("../../scenarios/lost-disk.toml")),
+    ("lost-notices", include_str!("../../scenarios/lost-notices.toml")),
     ("maintenance", include_str!("../../scenarios/maintenance.toml")),
     ("majorities-ring", include_str!("../../scenarios/majorities-ring.toml")),
     ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),

@@ -1,5 +1,7 @@
 //! The `[traffic]` and `[clients]` tables: arrival rate, buyer behaviour, deadlines and retries.
 
+use std::ops::Not;
+
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use toml::{Table, Value};
@@ -66,10 +68,41 @@ pub struct Traffic {
     pub void_delay_max: Span,
     /// How often the auditor starts a list. Without it there is no auditor.
     pub audit_interval: Option<Span>,
+    /// How long the provider retries a payment's notification. Without it, it never gives up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice_retry_max: Option<Span>,
+    /// After the heal, the provider's statement is reconciled with the ledger, twice.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub reconcile: bool,
     pub policy: Option<Policy>,
     #[serde(default)]
     pub shares: Shares,
     pub series: Vec<Series>,
+}
+
+impl Traffic {
+    /// Whether a payment's notification may never arrive.
+    #[must_use]
+    pub fn loses_notices(&self) -> bool {
+        self.notice_retry_max.is_some() || self.shares.lost_notice > Share::default()
+    }
+
+    /// The first key whose traffic needs feature level 1 or a statement.
+    pub(super) fn key_of_incidents(&self) -> Option<&'static str> {
+        let shares = &self.shares;
+        let is_set = |share: Share| share > Share::default();
+        let keys = [
+            ("shares.fee", is_set(shares.fee)),
+            ("shares.second_id", is_set(shares.second_id)),
+            ("shares.reversal", is_set(shares.reversal)),
+            ("shares.wrong_entry", is_set(shares.wrong_entry)),
+            ("shares.wrong_settlement", is_set(shares.wrong_settlement)),
+            ("shares.seller_fault", is_set(shares.seller_fault)),
+            ("shares.lost_notice", is_set(shares.lost_notice)),
+            ("notice_retry_max", self.notice_retry_max.is_some()),
+        ];
+        keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
+    }
 }
 
 /// The share of buyers or payments with each behaviour.
@@ -125,6 +158,20 @@ pub struct Shares {
     pub believe_not_done: Share,
     /// Refunds due that the provider's clerk pays out and settles.
     pub settle_refund: Share,
+    /// Charges with a fee on top of the price.
+    pub fee: Share,
+    /// Xendit charges that have a second id.
+    pub second_id: Share,
+    /// Charges that are refunded or charged back at the gateway, wholly or in parts.
+    pub reversal: Share,
+    /// Buyers for whom a clerk records a wrong payment, and corrects it before the true one.
+    pub wrong_entry: Share,
+    /// Refunds that the clerk settles without a payout, and corrects before the true settlement.
+    pub wrong_settlement: Share,
+    /// Orders that the seller voids for its own fault, or tries to.
+    pub seller_fault: Share,
+    /// Charges whose notification is never sent, among those that reconciliation can recover.
+    pub lost_notice: Share,
 }
 
 /// The void policy, which is set in the middle of the run.

@@ -14,7 +14,7 @@ use crate::history::{
     HistoryClosed, OrderList, OrderState, Outcome, PaymentList, PaymentState, Period, Purpose, Read, ReadAnswer, Request,
 };
 use crate::limits;
-use crate::scenario::{Scenario, Span};
+use crate::scenario::{Scenario, Share, Span};
 use crate::traffic::Workload;
 
 pub struct Auditor {
@@ -23,6 +23,8 @@ pub struct Auditor {
     interval: Span,
     accounts: u32,
     account_prefix: String,
+    /// The states of the payments that it lists by state.
+    returned: Vec<PaymentState>,
     /// Unix time of the run's start.
     epoch_ms: u64,
 }
@@ -34,7 +36,9 @@ impl Auditor {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
         let (accounts, account_prefix) = (scenario.traffic.accounts, scenario.cluster.account_prefix());
-        Some(Self { market: Arc::clone(market), random, interval, accounts, account_prefix, epoch_ms })
+        let mut returned = vec![PaymentState::RefundDue, PaymentState::Refunded];
+        returned.extend((scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed));
+        Some(Self { market: Arc::clone(market), random, interval, accounts, account_prefix, returned, epoch_ms })
     }
 
     /// Runs until `stop`, and returns between two pages.
@@ -71,7 +75,7 @@ impl Auditor {
                 }))
             }
             2 => {
-                let states = vec![PaymentState::RefundDue, PaymentState::Refunded];
+                let states = self.returned.clone();
                 Request::ListPayments(Box::new(PaymentList { states, page_size, ..PaymentList::default() }))
             }
             _ => {

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::Workload;
 use super::charge::Charge;
 use super::plan::{AfterIssue, Buyer, Ending};
 use super::retry::RetryableCall;
+use super::{Workload, incidents};
 use crate::client::{Transport, consistency};
 use crate::history::{
     Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request, SerialsSeen, WriteAnswer,
@@ -45,8 +45,15 @@ pub(super) async fn buy(market: &Arc<Workload>, plan: Buyer, intended_ns: u64) -
         Ending::PaysLate { after_ms } => sleep_ms(after_ms).await,
         Ending::Pays => {}
     }
+    // The incident's futures are boxed, because they are large and few buyers have one.
+    let incident = plan.incident.as_deref().filter(|_| !visit.has_left);
+    if let Some(incident) = incident {
+        Box::pin(incidents::before_payment(market, &plan, incident)).await?;
+    }
     let issued = visit.pay().await?;
-    visit.after_issue(issued).await
+    visit.after_issue(issued).await?;
+    let Some(incident) = incident else { return Ok(()) };
+    Box::pin(incidents::after_use(market, &plan, incident)).await
 }
 
 async fn sleep_ms(ms: u64) {

@@ -1,10 +1,13 @@
 //! A charge at the payment provider, and the plan for delivering its notifications.
 
+use std::time::Duration;
+
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
+use super::incidents::Reversal;
 use crate::client::{Gateway, Transport};
-use crate::history::{OrderId, PaymentName, Request};
+use crate::history::{OrderId, PaymentDetails, PaymentName, Request};
 use crate::model::order_text;
 use crate::scenario::Scenario;
 use crate::scenario::arrivals::draw;
@@ -20,7 +23,10 @@ const FORGED_FROM: u32 = 90;
 pub struct Charge {
     pub payment: PaymentName,
     pub order: OrderId,
+    /// Includes the fee.
     pub amount_idr: i64,
+    pub fee_idr: i64,
+    pub has_second_id: bool,
     pub notice_delay_ms: u64,
     /// Sent twice at once, to two nodes.
     pub concurrent: bool,
@@ -30,6 +36,18 @@ pub struct Charge {
     pub way: Transport,
     /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
+    /// `None`: its notification is retried until it is accepted.
+    pub loss: Option<Loss>,
+    /// A reversal whose notification arrives before the payment's.
+    pub overtaken_by: Option<Box<Reversal>>,
+}
+
+/// How a notification may be lost for good.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Loss {
+    NeverSent,
+    /// The provider gives up after this time.
+    AfterRetrying(Duration),
 }
 
 /// The buyer, order and amount of a charge.
@@ -61,7 +79,44 @@ impl Charge {
         };
         let forgery = webhook.filter(|_| is_forged).map(|gateway| payment_name(gateway, buyer, nth + FORGED_FROM, order));
         let payment = payment_name(gateway, buyer, nth, order);
-        Self { payment, order, amount_idr, notice_delay_ms, concurrent, repeat_after_ms, first_node, way, forgery }
+        Self {
+            notice_delay_ms,
+            concurrent,
+            repeat_after_ms,
+            first_node,
+            way,
+            forgery,
+            ..Self::plain(payment, order, amount_idr)
+        }
+    }
+
+    /// A charge that is reported at once, in one unary call.
+    pub(super) const fn plain(payment: PaymentName, order: OrderId, amount_idr: i64) -> Self {
+        Self {
+            payment,
+            order,
+            amount_idr,
+            fee_idr: 0,
+            has_second_id: false,
+            notice_delay_ms: 0,
+            concurrent: false,
+            repeat_after_ms: None,
+            first_node: 0,
+            way: Transport::Unary { deadline_on_wire: false },
+            forgery: None,
+            loss: None,
+            overtaken_by: None,
+        }
+    }
+
+    pub(super) fn is_of(&self, gateway: Gateway) -> bool {
+        self.payment.gateway == gateway.name()
+    }
+
+    fn report(&self, payment: PaymentName, amount_idr: i64) -> Request {
+        let other_ids = self.has_second_id.then(|| format!("{}-b", payment.payment_id).into()).into_iter().collect();
+        let details = PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id: None }.stated();
+        Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
     /// A second charge with the same details.
@@ -72,20 +127,19 @@ impl Charge {
 
     #[must_use]
     pub fn notice(&self) -> Request {
-        Request::RecordPayment { payment: self.payment.clone(), order: self.order, amount_idr: self.amount_idr }
+        self.report(self.payment.clone(), self.amount_idr)
     }
 
     /// The forged notification that tries to obtain this order's stamps.
     #[must_use]
     pub fn forged_notice(&self) -> Option<Request> {
-        let payment = self.forgery.clone()?;
-        Some(Request::RecordPayment { payment, order: self.order, amount_idr: self.amount_idr })
+        Some(self.report(self.forgery.clone()?, self.amount_idr))
     }
 
     /// The same payment, another amount.
     #[must_use]
     pub fn notice_with_other_body(&self) -> Request {
-        Request::RecordPayment { payment: self.payment.clone(), order: self.order, amount_idr: self.amount_idr + WRONG_BY_IDR }
+        self.report(self.payment.clone(), self.amount_idr + WRONG_BY_IDR)
     }
 }
 

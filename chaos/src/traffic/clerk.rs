@@ -30,6 +30,8 @@ pub struct Clerk {
     market: Arc<Workload>,
     seed: u64,
     share: Share,
+    /// The refunds that are first settled by mistake.
+    wrong_share: Share,
     /// Payments that were refunded.
     books: Mutex<Set<PaymentName>>,
 }
@@ -37,7 +39,13 @@ pub struct Clerk {
 impl Clerk {
     #[must_use]
     pub fn new(market: &Arc<Workload>, seed: u64, share: Share) -> Self {
-        Self { market: Arc::clone(market), seed, share, books: Mutex::default() }
+        Self { market: Arc::clone(market), seed, share, wrong_share: Share::default(), books: Mutex::default() }
+    }
+
+    /// Settles this share of its refunds without a payout first, and corrects that.
+    #[must_use]
+    pub fn with_mistakes(self, wrong_share: Share) -> Self {
+        Self { wrong_share, ..self }
     }
 
     /// Runs until `stop`, and returns between two refunds.
@@ -79,11 +87,11 @@ impl Clerk {
     }
 
     async fn settle_refund(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
-        let drawn = self.draw(&refund.payment);
-        if drawn % Share::WHOLE >= self.share.ppm() {
+        let [drawn, drawn_again] = self.draw(&refund.payment);
+        if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(&refund.payment) {
             return Ok(());
         }
-        let reference: Text = format!("back-{}", refund.payment.payment_id).into();
+        let reference = reference_of(&refund);
         let first = self.books.lock().insert(refund.payment.clone());
         let settle = |amount_idr, reference: &Text| Request::SettleRefund {
             payment: refund.payment.clone(),
@@ -95,7 +103,12 @@ impl Clerk {
             if is_on_purpose {
                 self.send(Purpose::Conflict, settle(refund.amount_idr + 1, &reference)).await?;
             }
-            self.pay_out(&refund, &reference)?;
+            if drawn_again % Share::WHOLE < self.wrong_share.ppm()
+                && let Some(entry) = self.market.enter_wrongly(settle(refund.amount_idr, &"never-paid".into())).await?
+            {
+                self.market.correct(&refund.payment, entry).await?;
+            }
+            pay_out(&self.market, &refund, &reference)?;
         }
         let purpose = if first { Purpose::Traffic } else { Purpose::Retry };
         self.send(purpose, settle(refund.amount_idr, &reference)).await?;
@@ -106,23 +119,12 @@ impl Clerk {
         Ok(())
     }
 
-    fn pay_out(&self, refund: &RefundSeen, reference: &Text) -> Result<(), HistoryClosed> {
-        let recorder = self.market.client.recorder();
-        recorder.record(Record::Provider(ProviderEvent {
-            at_ns: recorder.now_ns(),
-            payment: refund.payment.clone(),
-            order: refund.order,
-            amount_idr: refund.amount_idr,
-            step: ProviderStep::PaidOut { reference: reference.clone() },
-        }))
-    }
-
-    fn draw(&self, payment: &PaymentName) -> u32 {
+    fn draw(&self, payment: &PaymentName) -> [u32; 2] {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.seed.to_le_bytes()).update(payment.gateway.as_bytes()).update(payment.payment_id.as_bytes());
-        let mut first = [0; 4];
-        first.copy_from_slice(&hasher.finalize().as_bytes()[..4]);
-        u32::from_le_bytes(first)
+        let hash = hasher.finalize();
+        let (words, _) = hash.as_bytes().as_chunks();
+        [words[0], words[1]].map(u32::from_le_bytes)
     }
 
     async fn send(&self, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
@@ -132,4 +134,21 @@ impl Clerk {
         let first_node = usize::try_from(session).unwrap_or_default();
         self.market.until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
     }
+}
+
+/// The reference under which a refund is paid out.
+pub(super) fn reference_of(refund: &RefundSeen) -> Text {
+    format!("back-{}", refund.payment.payment_id).into()
+}
+
+/// Enters a payout in the provider's books.
+pub(super) fn pay_out(market: &Workload, refund: &RefundSeen, reference: &Text) -> Result<(), HistoryClosed> {
+    let recorder = market.client.recorder();
+    recorder.record(Record::Provider(ProviderEvent {
+        at_ns: recorder.now_ns(),
+        payment: refund.payment.clone(),
+        order: refund.order,
+        amount_idr: refund.amount_idr,
+        step: ProviderStep::PaidOut { reference: reference.clone() },
+    }))
 }

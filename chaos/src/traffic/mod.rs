@@ -11,11 +11,13 @@ pub mod capacity_probe;
 pub mod charge;
 pub mod clerk;
 pub mod gauges;
+pub mod incidents;
 pub mod operator;
 pub mod plan;
 pub mod provider;
 pub(crate) mod restore;
 pub mod retry;
+mod statement;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -56,7 +58,7 @@ impl Workload {
     pub fn new(client: Client, scenario: &Scenario, gauges: Arc<Gauges>, codes: SerialCodes) -> Arc<Self> {
         Arc::new(Self {
             client,
-            provider: Provider::default(),
+            provider: Provider::of(&scenario.traffic),
             codes,
             gauges,
             clients: scenario.clients,

@@ -6,6 +6,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
+use super::incidents::{Incident, draw_incidents};
 use crate::history::{Digest, OrderId, Request, SeriesCode, Text};
 use crate::limits;
 use crate::scenario::arrivals::draw;
@@ -38,6 +39,7 @@ pub struct Buyer {
     pub pays_after_void: Option<Charge>,
     /// The buyer leaves without a retry when a call ends *not done*.
     pub believes_not_done: bool,
+    pub incident: Option<Box<Incident>>,
 }
 
 /// What a buyer does with stamps.
@@ -126,8 +128,10 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
         after_issue: AfterIssue::Keeps,
         pays_after_void: None,
         believes_not_done: false,
+        incident: None,
     };
-    use_stamps(buyer, scenario, &mut rng)
+    let buyer = use_stamps(buyer, scenario, &mut rng);
+    draw_incidents(buyer, amount_idr, traffic, &mut rng)
 }
 
 /// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they

@@ -3,20 +3,24 @@
 //!
 //! Like a real provider, it delivers at least once: late, in any order, sometimes twice at once,
 //! and sometimes again after the acknowledgement. It retries until it gets a 2xx, which here is any
-//! response that is not an error. Its books are the `Provider` records of the history, which the
-//! checker reconciles with the ledger.
+//! response that is not an error, unless the charge's [`Loss`] says otherwise. Its books are the
+//! `Provider` records of the history, which the checker reconciles with the ledger.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
 use crate::client::{Call, CallResult, ExtraRecord};
-use crate::history::{HistoryClosed, Outcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::history::{HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::scenario::Traffic;
 use crate::traffic::Workload;
-use crate::traffic::charge::Charge;
+use crate::traffic::charge::{Charge, Loss};
 use crate::traffic::retry::{Backoff, PendingRequest, retry_purpose};
+use crate::traffic::statement::Statement;
+use crate::util::hash::Set;
 use crate::util::task_group::TaskGroup;
 
 /// Concurrent deliveries. No scenario comes near this limit.
@@ -29,6 +33,9 @@ pub struct Provider {
     next_session: AtomicU32,
     /// How long each notification is withheld during a provider fault.
     trouble: watch::Sender<Option<Duration>>,
+    pub(crate) statement: Statement,
+    /// Payments with an incident. A payout by the clerk would race with its steps.
+    kept_from_clerk: Mutex<Set<PaymentName>>,
 }
 
 /// A provider fault. Dropping it ends the fault, and releases all withheld notifications at once.
@@ -53,17 +60,35 @@ impl Default for Provider {
             deliveries: TaskGroup::new(DELIVERIES_MAX),
             next_session: AtomicU32::new(FIRST_SESSION),
             trouble: watch::Sender::new(None),
+            statement: Statement::default(),
+            kept_from_clerk: Mutex::default(),
         }
     }
 }
 
 impl Provider {
+    pub(super) fn of(traffic: &Traffic) -> Self {
+        Self { statement: Statement::new(traffic.loses_notices()), ..Self::default() }
+    }
+
+    pub(super) fn keep_from_clerk(&self, payment: &PaymentName) {
+        self.kept_from_clerk.lock().insert(payment.clone());
+    }
+
+    pub(super) fn is_kept_from_clerk(&self, payment: &PaymentName) -> bool {
+        self.kept_from_clerk.lock().contains(payment)
+    }
+
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
-    /// its final response.
+    /// its final response, or is lost.
     pub fn charge(&self, market: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
         let charged_ns = market.client.recorder().now_ns();
-        let recorded = market.client.recorder().record(event(charged_ns, &charge, ProviderStep::ChargeAccepted));
+        let mut recorded = market.client.recorder().record(event(charged_ns, &charge, ProviderStep::ChargeAccepted));
+        if charge.fee_idr > 0 {
+            recorded = recorded.and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
+        }
+        self.statement.note_charge(&charge);
         let may_notify = recorded.is_ok();
         market.note_closed(recorded);
         if may_notify {
@@ -115,6 +140,14 @@ impl Provider {
     }
 }
 
+impl Workload {
+    /// Enters an amount that belongs to a charge in the provider's books.
+    pub(super) fn book(&self, charge: &Charge, amount_idr: i64, step: ProviderStep) -> Result<(), HistoryClosed> {
+        let (recorder, payment, order) = (self.client.recorder(), charge.payment.clone(), charge.order);
+        recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
+    }
+}
+
 fn event(at_ns: u64, charge: &Charge, step: ProviderStep) -> Record {
     let (payment, order, amount_idr) = (charge.payment.clone(), charge.order, charge.amount_idr);
     Record::Provider(ProviderEvent { at_ns, payment, order, amount_idr, step })
@@ -131,15 +164,26 @@ struct Delivery {
 
 impl Delivery {
     async fn notify(self, charged_ns: u64, answered: oneshot::Sender<Outcome>) -> Result<(), HistoryClosed> {
-        let due_ns = self.wait_until_due(charged_ns, self.charge.notice_delay_ms).await;
+        let mut due_ns = self.wait_until_due(charged_ns, self.charge.notice_delay_ms).await;
         let notice = self.charge.notice();
+        if let Some(reversal) = &self.charge.overtaken_by {
+            // A node records the payment together with a reversal that it cannot place.
+            let _recorded_by_node = self.market.client.expect_indirect(self.market.provider.session(), notice.clone())?;
+            Box::pin(self.market.reverse(&self.charge, reversal)).await?;
+            due_ns = self.market.client.recorder().now_ns();
+        }
         let first = self.deliver(&notice, Purpose::Traffic, 0, due_ns);
         let outcome = if self.charge.concurrent {
             let (first, second) = tokio::join!(first, self.deliver(&notice, Purpose::Duplicate, 1, due_ns));
-            second?;
-            first?
+            first?.or(second?)
         } else {
             first.await?
+        };
+        let Some(outcome) = outcome else {
+            self.market.book(&self.charge, self.charge.amount_idr, ProviderStep::NoticeLost)?;
+            self.market.provider.statement.note_loss(&self.charge);
+            drop(answered.send(Outcome::Unknown { why: "the notification was lost".into() }));
+            return Ok(());
         };
         // The buyer may have left.
         drop(answered.send(outcome));
@@ -163,22 +207,27 @@ impl Delivery {
     }
 
     /// Retries one notification until it is accepted or refused. A forged one is retried too, but
-    /// is not entered in the provider's books.
+    /// is not entered in the provider's books. Returns `None` if the notification is lost.
     async fn deliver(
         &self,
         notice: &Request,
         purpose: Purpose,
         repetition: usize,
         due_ns: u64,
-    ) -> Result<Outcome, HistoryClosed> {
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.market.client.node_ids().collect();
         let session = self.market.provider.session();
         let recorder = self.market.client.recorder();
         let mut pause = Backoff::new(&self.market.clients, nodes.len(), session);
         let mut open = PendingRequest::new(&self.market, notice.clone());
         let mut purpose = purpose;
+        let (is_ours, started) = (purpose != Purpose::Forged, Instant::now());
         for attempt in self.charge.first_node + repetition.. {
-            let is_ours = purpose != Purpose::Forged;
+            match self.charge.loss.filter(|_| is_ours) {
+                Some(Loss::NeverSent) => break,
+                Some(Loss::AfterRetrying(limit)) if started.elapsed() > limit => break,
+                _ => {}
+            }
             let nth = self.sent.fetch_add(u32::from(is_ours), Ordering::Relaxed) + 1;
             let call = Call {
                 session,
@@ -200,20 +249,19 @@ impl Delivery {
                 }
                 if accepted || matches!(outcome, Outcome::Refused { .. }) {
                     open.mark_known();
-                    return Ok(outcome);
+                    return Ok(Some(outcome));
                 }
                 purpose = retry_purpose(purpose);
             }
             tokio::time::sleep(backoff).await;
         }
-        unreachable!("attempts are not bounded: a provider retries until it gets a final response")
+        Ok(None)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::PaymentName;
     use crate::traffic::tests::{Recorded, test_workload};
 
     #[tokio::test]
@@ -224,17 +272,7 @@ mod tests {
         let (market, recorded) =
             test_workload(&[silent.local_addr().unwrap().port()], |clients| clients.attempt_deadline = attempt);
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
-        let charge = Charge {
-            payment,
-            order: [1; 16],
-            amount_idr: 10_000,
-            notice_delay_ms: 7,
-            concurrent: false,
-            repeat_after_ms: None,
-            first_node: 0,
-            way: crate::client::Transport::Unary { deadline_on_wire: false },
-            forgery: None,
-        };
+        let charge = Charge { notice_delay_ms: 7, ..Charge::plain(payment, [1; 16], 10_000) };
         drop(market.provider.charge(&market, charge));
         while market.gauges.unknown.load(Ordering::Relaxed) < 3 {
             tokio::task::yield_now().await;

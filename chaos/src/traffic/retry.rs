@@ -1,6 +1,6 @@
 //! Retries with backoff: a request is sent to each node in turn until its outcome is known.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::Workload;
@@ -58,12 +58,30 @@ impl Workload {
         self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_told).await
     }
 
+    /// Like [`Self::until_known`], but it never gives up.
+    ///
+    /// # Errors
+    /// The history can no longer be written.
+    pub(super) async fn until_final(&self, wish: RetryableCall) -> Result<Outcome, HistoryClosed> {
+        let (is_mistake, was_unknown) = (wish.purpose == Purpose::Mistake, AtomicBool::new(false));
+        let is_last = |outcome: &Outcome| {
+            was_unknown.fetch_or(matches!(outcome, Outcome::Unknown { .. }), Ordering::Relaxed);
+            is_known(outcome)
+        };
+        let outcome = self.retry_until(wish, self.client.node_ids().collect(), u32::MAX, is_last).await?;
+        // An attempt that a node still holds would repeat the wrong entry after its correction.
+        if is_mistake && was_unknown.into_inner() {
+            tokio::time::sleep(limits::SERVER_DEADLINE).await;
+        }
+        Ok(outcome.expect("no run lasts for so many attempts, and one with a disaster has no incidents"))
+    }
+
     async fn retry_until(
         &self,
         wish: RetryableCall,
         nodes: Vec<u16>,
         attempts_max: u32,
-        is_last: fn(&Outcome) -> bool,
+        is_last: impl Fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let mut pause = Backoff::new(&self.clients, nodes.len(), wish.session);
         let mut open = PendingRequest::new(self, wish.request.clone());

@@ -5,6 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{
     FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Purpose, Record, Request, RestoreFacts, RunFacts, RunFolder,
     StatusSample,
@@ -248,6 +249,44 @@ fn recovery_from_a_lost_majority_loses_only_what_it_announces() {
     let _machine = shared();
     let restore = rehearse("kind = \"lose-majority\"\nfloors = [\"EM1\"]");
     assert!(restore.announced.gaps.iter().any(|gap| gap.series == "EM1" && !gap.sealed), "{restore:?}");
+}
+
+/// `lost-notices` with less traffic, and with more incidents among it.
+#[test]
+fn reconciliation_recovers_the_payments_of_an_outage() {
+    let _machine = shared();
+    let traffic = "[traffic]\nthink_time_max = \"2s\"\nnotice_retry_max = \"1s\"\nreconcile = true\n";
+    let rest = r#"
+        [traffic.shares]
+        through_webhook = "70%"
+        fee = "40%"
+        second_id = "40%"
+        reversal = "20%"
+        wrong_entry = "10%"
+        wrong_settlement = "30%"
+        seller_fault = "5%"
+        lost_notice = "10%"
+
+        [phases]
+        warm_up = "3s"
+        faults = "6s"
+        settle = "2s"
+
+        [[faults.at]]
+        kind = "kill-all"
+        at = "1s"
+        lasts = "3s"
+
+        [required]
+        kill-all = 1
+    "#;
+    let (_folder, run) =
+        run_safely(Some(&(BASE.replace("[traffic]\n", traffic) + rest)), &["run", "short.toml", "--seed", "1"]);
+    let verdict: Verdict = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    assert!(verdict.payments_recovered > Some(0), "{:?}", verdict.payments_recovered);
+    let sampled = history(&run).filter_map(|record| if let Record::Status(sample) = record { sample.totals } else { None });
+    let totals = sampled.last().unwrap();
+    assert!(totals.fees_idr > 0 && totals.reversals > 0 && totals.corrections > 0, "{totals:?}");
 }
 
 #[test]

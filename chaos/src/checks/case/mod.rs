@@ -1,16 +1,22 @@
 //! The input of a per-order check: one shard, with the indexes that several checks share.
 
 pub mod commit_progress;
+mod mistakes;
 mod natural_id;
+mod revocations;
 mod sightings;
 
 pub use commit_progress::CommitProgress;
+pub use mistakes::Mistakes;
 pub use natural_id::{Groups, NaturalId, groups};
+pub use revocations::revocations;
 pub(super) use sightings::IN_A_SCAN;
 pub use sightings::Sighting;
 
 use crate::checks::evidence::{Evidence, Scan, ScanRecords, Shard};
+use crate::history::OrderId;
 use crate::model::serial_code::SerialCodes;
+use crate::util::hash::Set;
 
 /// One shard, ready to be checked.
 pub struct Case<'a> {
@@ -21,6 +27,9 @@ pub struct Case<'a> {
     pub codes: &'a SerialCodes,
     pub lot: &'a Shard,
     pub groups: Groups<'a>,
+    pub mistakes: Mistakes<'a>,
+    /// Orders with a reversal or a correction. Only these can have a void stamp without being void.
+    pub revocable: Set<OrderId>,
     /// Every observation of a serial, sorted by series and number.
     pub sightings: Vec<Sighting>,
     /// Empty records, for a replica that holds nothing in this shard.
@@ -37,7 +46,9 @@ impl<'a> Case<'a> {
         lot: &'a Shard,
     ) -> Self {
         let (groups, sightings) = (groups(&lot.ops), Vec::new());
-        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, sightings, nothing: ScanRecords::default() };
+        let revocable = revocations(&lot.ops).into_iter().map(|(order, _)| order).collect();
+        let (mistakes, nothing) = (Mistakes::of(lot), ScanRecords::default());
+        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, mistakes, revocable, sightings, nothing };
         case.sightings = sightings::sightings(&case);
         case
     }

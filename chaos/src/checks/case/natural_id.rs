@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 
 use crate::checks::evidence::Op;
-use crate::history::{Digest, OrderId, PaymentName, Request, SeriesCode};
+use crate::history::{Digest, OrderId, PaymentName, Place, Purpose, Request, SeriesCode, Text};
 use crate::util::hash::Map;
 
 /// The id that makes a write idempotent.
@@ -17,6 +17,13 @@ pub enum NaturalId<'a> {
     Stamp(OrderId, Digest),
     Settlement(&'a PaymentName),
     Policy(u32),
+    Reversal(&'a PaymentName, &'a Text),
+    Correction(Place),
+    SellerVoid(OrderId),
+    /// A wrong payment, whose correction frees its id for the true one.
+    WrongPayment(&'a PaymentName),
+    /// Likewise for a settlement.
+    WrongSettlement(&'a PaymentName),
 }
 
 impl<'a> NaturalId<'a> {
@@ -27,6 +34,9 @@ impl<'a> NaturalId<'a> {
             Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => Some(Self::Series(*series)),
             Request::PlaceOrder { order, .. } => Some(Self::Order(*order)),
             Request::RecordPayment { payment, .. } => Some(Self::Payment(payment)),
+            Request::ReversePayment { payment, reference, .. } => Some(Self::Reversal(payment, reference)),
+            Request::CorrectEntry { entry, .. } => Some(Self::Correction(*entry)),
+            Request::VoidForSellerFault { order } => Some(Self::SellerVoid(*order)),
             Request::CancelOrder { order } => Some(Self::Cancel(*order)),
             Request::VoidOrder { order } => Some(Self::Void(*order)),
             Request::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
@@ -41,6 +51,15 @@ impl<'a> NaturalId<'a> {
             | Request::ListPayments(_) => None,
         }
     }
+
+    /// The id that a wrong entry with this id is grouped under.
+    pub(super) fn mistaken(self) -> Self {
+        match self {
+            Self::Payment(name) => Self::WrongPayment(name),
+            Self::Settlement(name) => Self::WrongSettlement(name),
+            other => other,
+        }
+    }
 }
 
 /// The writes with each id, in call order. Most ids have one or two.
@@ -51,6 +70,7 @@ pub fn groups(ops: &[Op]) -> Groups<'_> {
     let mut groups: Groups<'_> = Map::with_capacity_and_hasher(ops.len(), Default::default());
     for op in ops {
         if let Some(id) = NaturalId::of(&op.invoke.request) {
+            let id = if op.invoke.purpose == Purpose::Mistake { id.mistaken() } else { id };
             groups.entry(id).or_default().push(op);
         }
     }

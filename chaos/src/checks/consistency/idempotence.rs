@@ -113,7 +113,7 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 #[must_use]
 pub fn one_effect_per_notification(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Notifications);
-    for (_, group) in case.groups.iter().filter(|(id, _)| matches!(id, NaturalId::Payment(_))) {
+    for (_, group) in case.groups.iter().filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..))) {
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
             finding.checked += 1;
             if op.answers.iter().any(|answer| matches!(answer.outcome, Outcome::Written(_))) {

@@ -10,6 +10,7 @@
 use crate::util::hash::{Map, Set};
 
 use crate::checks::Finding;
+use crate::checks::case::revocations;
 use crate::checks::evidence::Op;
 use crate::history::{
     Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Purpose, ReadAnswer, Request, WriteAnswer,
@@ -82,7 +83,8 @@ pub(super) fn search_across_restore(ops: &[Op], restored_ns: Option<u64>, findin
 
 /// All orders with an unknown call, and the sample.
 fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
-    let of_orders = || ops.iter().filter_map(|op| Some((order_of(&op.invoke.request)?, op)));
+    let revocations = revocations(ops);
+    let of_orders = || ops.iter().filter_map(|op| Some((order_of(&op.invoke.request)?, op))).chain(revocations.iter().copied());
     let in_sample = |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
     let wanted: Set<OrderId> =
         of_orders().filter(|(order, op)| in_sample(*order) || op.known().is_none()).map(|(order, _)| order).collect();
@@ -99,6 +101,7 @@ fn order_of(request: &Request) -> Option<OrderId> {
         | Request::RecordPayment { order, .. }
         | Request::CancelOrder { order }
         | Request::VoidOrder { order }
+        | Request::VoidForSellerFault { order }
         | Request::StampDocument { order, .. }
         | Request::GetOrder { order, consistency: Consistency::Linearizable } => Some(*order),
         _ => None,
@@ -107,7 +110,8 @@ fn order_of(request: &Request) -> Option<OrderId> {
 
 fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
     let mut bodies: Vec<&Request> = Vec::new();
-    let mut payments: Vec<&PaymentName> = Vec::new();
+    // A wrong entry is another payment than the true one with its id.
+    let mut payments: Vec<(&PaymentName, bool)> = Vec::new();
     let mut calls = Vec::new();
     for op in ops {
         let answer = op.known();
@@ -126,7 +130,9 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
             continue;
         }
         let number = match &op.invoke.request {
-            Request::RecordPayment { payment, .. } => number_of(&mut payments, payment),
+            Request::RecordPayment { payment, .. } => {
+                number_of(&mut payments, (payment, op.invoke.purpose == Purpose::Mistake))
+            }
             request => number_of(&mut bodies, request),
         };
         let returned_ns = answer.map_or(u64::MAX, |answer| answer.at_ns);
@@ -150,7 +156,7 @@ const REASONS: [&str; 11] = [
     "VOID_WINDOW_CLOSED",
 ];
 
-fn number_of<'a, T: PartialEq>(seen: &mut Vec<&'a T>, wanted: &'a T) -> usize {
+fn number_of<T: PartialEq>(seen: &mut Vec<T>, wanted: T) -> usize {
     seen.iter().position(|there| *there == wanted).unwrap_or_else(|| {
         seen.push(wanted);
         seen.len() - 1
@@ -177,7 +183,8 @@ fn explain(calls: &[Call]) -> Option<bool> {
         let first_answer = (0..calls.len()).filter(left).map(|at| calls[at].returned_ns).min().unwrap_or(u64::MAX);
         for at in (0..calls.len()).filter(left).filter(|at| calls[*at].invoked_ns <= first_answer) {
             for before in [Some(state.clone()), expired(&state)].into_iter().flatten() {
-                open.extend(step(before, &calls[at]).map(|after| (done | 1 << at, after)));
+                let states = [revoked(&before, &calls[at]), step(before, &calls[at])];
+                open.extend(states.into_iter().flatten().map(|after| (done | 1 << at, after)));
             }
         }
     }
@@ -186,6 +193,27 @@ fn explain(calls: &[Call]) -> Option<bool> {
 
 fn expired(state: &State) -> Option<State> {
     (state.order == Some(OrderState::AwaitingPayment)).then(|| State { order: Some(OrderState::Expired), ..state.clone() })
+}
+
+/// The state after a reversal or a correction, if it may have voided the order.
+fn revoked(state: &State, call: &Call) -> Option<State> {
+    let is_revocation = matches!(call.op.invoke.request, Request::ReversePayment { .. } | Request::CorrectEntry { .. });
+    let is_unused = state.order == Some(OrderState::Issued) && state.documents.is_empty();
+    (is_revocation && is_unused && voids_order(call) != Some(false))
+        .then(|| State { order: Some(OrderState::Voided), ..state.clone() })
+}
+
+/// Whether a reversal or a correction voided its order. `None` if no response says.
+fn voids_order(call: &Call) -> Option<bool> {
+    let Outcome::Written(written) = call.outcome? else { return Some(false) };
+    match &written.answer {
+        // A repeat reports what the first execution did.
+        _ if written.receipt.replayed => None,
+        WriteAnswer::Reversed(seen) => Some(seen.reversal.voids_order),
+        WriteAnswer::Corrected(seen) => Some(seen.voids_order),
+        WriteAnswer::ReversalNoticed(effect) if effect.stamps_voided > 0 => None,
+        _ => Some(false),
+    }
 }
 
 /// The state after a call, if its response is possible in this state. An unknown call may also have
@@ -209,7 +237,8 @@ fn step(mut state: State, call: &Call) -> Option<State> {
             _ => None,
         },
         Request::RecordPayment { .. } => pay(state, call),
-        Request::VoidOrder { .. } => void(state, call),
+        Request::VoidOrder { .. } | Request::VoidForSellerFault { .. } => void(state, call),
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. } => (voids_order(call) != Some(true)).then_some(state),
         Request::StampDocument { .. } => stamp(state, call),
         Request::GetOrder { .. } => match call.outcome {
             Some(Outcome::Read(read)) => match &read.answer {

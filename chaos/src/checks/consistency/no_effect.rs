@@ -8,7 +8,7 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
-use crate::checks::case::{CommitProgress, NaturalId};
+use crate::checks::case::CommitProgress;
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
@@ -37,7 +37,7 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
     let mut unexplained = 0;
     for Command { place, request, reply } in &case.lot.commands {
         let place = *place;
-        let Some(id) = NaturalId::of(request) else { continue };
+        let Some(id) = case.mistakes.id_of(request) else { continue };
         let group = || case.groups.get(&id).into_iter().flatten().copied();
         let same = || group().filter(|op| op.invoke.request == *request);
         // A forged notification is never a legitimate cause.
@@ -141,7 +141,14 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         Request::PlaceOrder { .. } => &["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"],
         Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED"],
         Request::CancelOrder { .. } => &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"],
-        Request::VoidOrder { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_STAMPED", "VOID_WINDOW_CLOSED"],
+        Request::VoidOrder { .. } => {
+            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED", "VOID_WINDOW_CLOSED"]
+        }
+        Request::VoidForSellerFault { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED"],
+        Request::ReversePayment { .. } => &["REVERSAL_REUSED", "PAYMENT_UNKNOWN", "REVERSAL_TOO_LARGE", "REVERSALS_FULL"],
+        Request::CorrectEntry { .. } => {
+            &["CORRECTION_REUSED", "PAYMENT_UNKNOWN", "ENTRY_UNKNOWN", "PAYMENT_REVERSED", "REFUND_SETTLED"]
+        }
         Request::StampDocument { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED"],
         Request::SettleRefund { .. } => &["REFUND_REUSED", "REFUND_UNKNOWN", "REFUND_AMOUNT_WRONG"],
         Request::SetPolicy { .. } => &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"],

@@ -4,10 +4,11 @@ use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::{Listed, Loss, Op, Page};
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::{
-    OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason, RefundSeen, Request,
-    WriteAnswer, Written,
+    OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundSeen, Request, WriteAnswer,
+    Written,
 };
 use crate::model::order_text;
+use crate::util::hash::Set;
 
 /// One observation of an order's state at a log position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,7 +60,7 @@ fn may_become(from: OrderState, to: OrderState) -> bool {
 fn observations(case: &Case) -> Vec<Observed> {
     let kept_through = case.evidence.loss.as_ref().map(Loss::kept_through);
     let mut observations = Observations { seen: Vec::new(), kept_through };
-    case.lot.ops.iter().for_each(|op| observations.see_call(op));
+    case.lot.ops.iter().for_each(|op| observations.see_call(op, &case.revocable));
     for Listed { op, index, shown } in &case.lot.listed {
         match shown {
             Page::Order(seen) => observations.see_after(seen.order, *index, seen.state, *op),
@@ -99,7 +100,7 @@ impl Observations {
         }
     }
 
-    fn see_call(&mut self, op: &Op) {
+    fn see_call(&mut self, op: &Op, revocable: &Set<OrderId>) {
         let (request, id) = (&op.invoke.request, op.id());
         for answer in &op.answers {
             match &answer.outcome {
@@ -121,7 +122,9 @@ impl Observations {
                     ReadAnswer::SerialIssued { order, .. } | ReadAnswer::SerialStamped { order, .. } => {
                         self.see_after(*order, *read_index, OrderState::Issued, id);
                     }
-                    ReadAnswer::SerialVoided { order, .. } => self.see_after(*order, *read_index, OrderState::Voided, id),
+                    ReadAnswer::SerialVoided { order, .. } if !revocable.contains(order) => {
+                        self.see_after(*order, *read_index, OrderState::Voided, id)
+                    }
                     _ => {}
                 },
                 _ => {}
@@ -138,7 +141,7 @@ impl Observations {
     }
 
     fn see_refund(&mut self, seen: &RefundSeen, op: u64) {
-        if seen.reason == RefundReason::Void {
+        if seen.reason.is_void() {
             self.see(seen.order, seen.due, OrderState::Voided, op);
         }
     }
@@ -150,10 +153,22 @@ fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId
         Request::PlaceOrder { order, .. } => Some((*order, OrderState::AwaitingPayment)),
         Request::CancelOrder { order } => Some((*order, OrderState::Cancelled)),
         Request::RecordPayment { order, .. } => Some((*order, state_after_payment(answer.payment_outcome()?)?)),
-        Request::VoidOrder { order } => Some((*order, OrderState::Voided)),
+        Request::VoidOrder { order } | Request::VoidForSellerFault { order } => Some((*order, OrderState::Voided)),
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. } => match answer {
+            WriteAnswer::Reversed(seen) => {
+                state_after_revoking(seen.order, seen.reversal.effect.stamps_voided, seen.reversal.voids_order)
+            }
+            WriteAnswer::Corrected(seen) => state_after_revoking(seen.order, seen.stamps_voided, seen.voids_order),
+            _ => None,
+        },
         Request::StampDocument { order, .. } => Some((*order, OrderState::Issued)),
         _ => None,
     }
+}
+
+/// A reversal or a correction that voids no stamp says nothing about the order.
+fn state_after_revoking(order: OrderId, stamps: u32, voids_order: bool) -> Option<(OrderId, OrderState)> {
+    (stamps > 0).then_some((order, if voids_order { OrderState::Voided } else { OrderState::Issued }))
 }
 
 /// The state of an order after a payment. `None` if there is no order, or several states are
@@ -169,7 +184,11 @@ const fn state_after_payment(outcome: PaymentOutcome) -> Option<OrderState> {
 }
 
 fn state_implied_by_refusal(request: &Request, reason: &str) -> Option<(OrderId, OrderState)> {
-    let (Request::CancelOrder { order } | Request::VoidOrder { order } | Request::StampDocument { order, .. }) = request else {
+    let (Request::CancelOrder { order }
+    | Request::VoidOrder { order }
+    | Request::VoidForSellerFault { order }
+    | Request::StampDocument { order, .. }) = request
+    else {
         return None;
     };
     let state = match reason {

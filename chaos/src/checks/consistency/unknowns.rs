@@ -24,10 +24,13 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
         Request::PlaceOrder { order, .. }
         | Request::CancelOrder { order }
         | Request::VoidOrder { order }
+        | Request::VoidForSellerFault { order }
         | Request::StampDocument { order, .. }
         | Request::GetOrder { order, .. } => Some(Subject::Order(*order)),
         Request::RecordPayment { payment, .. }
         | Request::SettleRefund { payment, .. }
+        | Request::ReversePayment { payment, .. }
+        | Request::CorrectEntry { payment, .. }
         | Request::GetPayment { payment, .. } => Some(Subject::Payment(payment)),
         Request::SetPolicy { .. } | Request::GetPolicy => Some(Subject::Policy),
         Request::VerifySerial { .. } | Request::ListRefundsDue { .. } | Request::ListOrders(_) | Request::ListPayments(_) => {
@@ -58,12 +61,12 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         // The outcome is revealed by the call's own late response, or by the response to a call
         // that was sent after this one was given up. That call must be a retry of the same request
         // or a linearizable read. A read cannot resolve a stamp, because an order does not show
-        // which documents its stamps are on.
+        // which documents its stamps are on, nor a correction, which no read shows.
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
-        let is_stamp = matches!(op.invoke.request, Request::StampDocument { .. });
+        let needs_retry = matches!(op.invoke.request, Request::StampDocument { .. } | Request::CorrectEntry { .. });
         let tells = |other: &Op| {
             let asked = &other.invoke.request;
-            if asked.is_write() { *asked == op.invoke.request } else { asked.is_linearizable() && !is_stamp }
+            if asked.is_write() { *asked == op.invoke.request } else { asked.is_linearizable() && !needs_retry }
         };
         let later = |other: &Op| other.invoke.at_ns >= op.ended_ns() || other.id() == op.id();
         let asked: Vec<&&Op> = asked.filter(|other| tells(other) && later(other)).collect();
@@ -140,7 +143,12 @@ fn absent_at(request: &Request, question: &Op) -> Option<u64> {
     let Outcome::Read(read) = &question.known()?.outcome else { return None };
     let is_denied = match (request, &read.answer) {
         (Request::CancelOrder { .. }, ReadAnswer::Order(order)) => order.state != OrderState::Cancelled,
-        (Request::VoidOrder { .. }, ReadAnswer::Order(order)) => order.state != OrderState::Voided,
+        (Request::VoidOrder { .. } | Request::VoidForSellerFault { .. }, ReadAnswer::Order(order)) => {
+            order.state != OrderState::Voided
+        }
+        (Request::ReversePayment { reference, .. }, ReadAnswer::Payment(payment)) => {
+            payment.reversals.iter().all(|reversal| reversal.reference != *reference)
+        }
         (Request::SettleRefund { .. }, ReadAnswer::Payment(payment)) => {
             payment.refund.as_ref().is_none_or(|refund| refund.settled.is_none())
         }

@@ -108,7 +108,7 @@ impl<'a> Calls<'a> {
                 }
                 Some(event)
             }
-            ProviderStep::ChargeAccepted | ProviderStep::PaidOut { .. } => Some(event),
+            _ => Some(event),
         };
         if let Some(event) = for_the_lots {
             self.book(event);

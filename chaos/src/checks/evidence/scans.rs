@@ -11,8 +11,8 @@ use super::shard_keys::{AT_ONCE, ShardKeys};
 use super::spill::{Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
 use crate::history::{
-    DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, PolicySeen, RefundSeen, RunFolder, StampingSeen,
-    wire,
+    CorrectionSeen, DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, Place, PolicySeen, RefundSeen,
+    RunFolder, StampingSeen, wire,
 };
 use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
@@ -38,10 +38,11 @@ pub enum Scanned {
     Payment(PaymentSeen),
     Refund(RefundSeen),
     Stamping(OrderId, Digest, StampingSeen),
+    Correction(CorrectionSeen),
 }
 
 coded_enum! {
-    Scanned { 1 Order(seen), 2 Payment(seen), 3 Refund(seen), 4 Stamping(order, document, seen) }
+    Scanned { 1 Order(seen), 2 Payment(seen), 3 Refund(seen), 4 Stamping(order, document, seen), 5 Correction(seen) }
 }
 
 /// The records of a scan, as far as they are in one lot.
@@ -51,17 +52,20 @@ pub struct ScanRecords {
     pub payments: Map<PaymentName, PaymentSeen>,
     pub refunds: Map<PaymentName, RefundSeen>,
     pub stampings: Map<(OrderId, Digest), StampingSeen>,
+    /// By the position of the wrong entry.
+    pub corrections: Map<Place, CorrectionSeen>,
     /// Keys that came more than once: no ledger can hold them.
     pub doubled: Vec<String>,
 }
 
 impl ScanRecords {
     pub(super) fn clear(&mut self) {
-        let Self { orders, payments, refunds, stampings, doubled } = self;
+        let Self { orders, payments, refunds, stampings, corrections, doubled } = self;
         orders.clear();
         payments.clear();
         refunds.clear();
         stampings.clear();
+        corrections.clear();
         doubled.clear();
     }
 
@@ -85,6 +89,10 @@ impl ScanRecords {
             Scanned::Stamping(order, document, seen) => {
                 let text = || format!("stamping of order {}", crate::model::order_text(order));
                 keep(&mut self.stampings, (order, document), seen, doubled, text);
+            }
+            Scanned::Correction(seen) => {
+                let entry = seen.entry;
+                keep(&mut self.corrections, entry, seen, doubled, || format!("correction of the entry at {entry}"));
             }
         }
     }
@@ -206,7 +214,9 @@ impl Scanned {
             Item::Header(_) => return Err(unreadable("second header", "")),
             Item::Series(series) => return Err(unreadable("series", &series.series_code)),
             Item::Policy(_) => return Err(unreadable("policy", "")),
-            Item::Correction(_) => return Err(unreadable("correction", "")),
+            Item::Correction(correction) => Self::Correction(
+                wire::correction(&correction).ok_or_else(|| unreadable("correction of order", &correction.order_id))?,
+            ),
             Item::Order(order) => Self::Order(wire::order(&order).ok_or_else(|| unreadable("order", &order.order_id))?),
             Item::Payment(payment) => {
                 Self::Payment(wire::payment(&payment).ok_or_else(|| unreadable("payment of order", &payment.order_id))?)
@@ -225,6 +235,7 @@ impl Scanned {
     fn payment(&self) -> Option<&PaymentName> {
         match self {
             Self::Payment(PaymentSeen { payment, .. }) | Self::Refund(RefundSeen { payment, .. }) => Some(payment),
+            Self::Correction(seen) => Some(&seen.payment),
             Self::Order(_) | Self::Stamping(..) => None,
         }
     }
@@ -234,6 +245,7 @@ impl Scanned {
             Self::Order(seen) => links.of_order(seen.order),
             Self::Payment(seen) => links.of_payment(&seen.payment, Some(seen.order)),
             Self::Refund(seen) => links.of_payment(&seen.payment, Some(seen.order)),
+            Self::Correction(seen) => links.of_payment(&seen.payment, Some(seen.order)),
             Self::Stamping(order, ..) => links.of_order(*order),
         }
     }

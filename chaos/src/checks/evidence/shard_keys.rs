@@ -76,7 +76,7 @@ impl ShardKeys {
     pub fn of_event(&self, event: &ProviderEvent) -> usize {
         match event.step {
             ProviderStep::NoticeSent { .. } | ProviderStep::NoticeAnswered { .. } => self.of_order(event.order),
-            ProviderStep::ChargeAccepted | ProviderStep::PaidOut { .. } => self.of_payment(&event.payment, Some(event.order)),
+            _ => self.of_payment(&event.payment, Some(event.order)),
         }
     }
 
@@ -88,9 +88,13 @@ impl ShardKeys {
             Request::PlaceOrder { order, .. }
             | Request::CancelOrder { order }
             | Request::VoidOrder { order }
+            | Request::VoidForSellerFault { order }
             | Request::StampDocument { order, .. }
             | Request::GetOrder { order, .. } => Some(self.of_order(*order)),
-            Request::SettleRefund { payment, .. } | Request::GetPayment { payment, .. } => Some(self.of_payment(payment, None)),
+            Request::SettleRefund { payment, .. }
+            | Request::ReversePayment { payment, .. }
+            | Request::CorrectEntry { payment, .. }
+            | Request::GetPayment { payment, .. } => Some(self.of_payment(payment, None)),
             Request::OpenSeries { .. }
             | Request::OpenSeriesWithFloor { .. }
             | Request::SetPolicy { .. }

@@ -97,7 +97,12 @@ fn second_payment_is_refunded_in_full() {
     let outcome = |payment: &PaymentSeen| WriteAnswer::Noticed { outcome: payment.outcome };
     let told = |(op, payment): (u64, &PaymentSeen)| {
         let PaymentSeen { payment: name, order, amount_idr, .. } = payment.clone();
-        call(op, [op, op], Request::RecordPayment { payment: name, order, amount_idr }, written(5, outcome(payment)))
+        call(
+            op,
+            [op, op],
+            Request::RecordPayment { payment: name, order, amount_idr, details: None },
+            written(5, outcome(payment)),
+        )
     };
     for (payments, refunds, expected) in [
         (vec![named("one", Applied)], vec![], (0, 0)),

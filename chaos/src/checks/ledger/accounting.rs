@@ -82,8 +82,8 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
         match (order.state, &order.serials) {
             (OrderState::Issued | OrderState::Voided, Some(serials)) if serials.series == order.series => {
                 held.allocated.push((serials.first_number, serials.quantity));
-                let sum = if order.state == OrderState::Issued { &mut held.issued } else { &mut held.voided };
-                *sum += u64::from(serials.quantity);
+                held.issued += u64::from(order.valid_stamps());
+                held.voided += u64::from(serials.quantity - order.valid_stamps());
             }
             (OrderState::AwaitingPayment, None) => held.reserved += quantity,
             (OrderState::Cancelled | OrderState::Expired, None) => {}

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::checks::evidence::{Op, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{OrderState, Outcome, PaymentOutcome, Place, Request, WriteAnswer, Written};
+use crate::history::{OrderState, Outcome, PaymentOutcome, Place, Purpose, Request, WriteAnswer, Written};
 use crate::model::{order_text, series_text};
 
 fn finding() -> Finding {
@@ -71,6 +71,10 @@ pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
 
 fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
     let place = written.receipt.place;
+    // The correction is the permanent record of an entry that it undid.
+    if op.invoke.purpose == Purpose::Mistake && records.corrections.contains_key(&place) {
+        return None;
+    }
     match (&op.invoke.request, &written.answer) {
         (Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. }, _) => {
             let code = series_text(*series);
@@ -85,7 +89,7 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
             Some(_) => None,
         },
         (
-            Request::RecordPayment { payment, order, amount_idr },
+            Request::RecordPayment { payment, order, amount_idr, .. },
             answer @ (WriteAnswer::Recorded { outcome, .. } | WriteAnswer::Noticed { outcome }),
         ) => {
             let id = &payment.payment_id;
@@ -103,7 +107,7 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
             Some(seen) => Some(format!("order {} is {:?}, not cancelled", order_text(*order), seen.state)),
             None => Some(format!("cancelled order {} is missing", order_text(*order))),
         },
-        (Request::VoidOrder { order }, _) => match records.orders.get(order) {
+        (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, _) => match records.orders.get(order) {
             Some(seen) if seen.state == OrderState::Voided && seen.settled == Some(place) => None,
             Some(seen) => Some(format!("order {} is {:?}, not voided", order_text(*order), seen.state)),
             None => Some(format!("voided order {} is missing", order_text(*order))),
@@ -127,6 +131,22 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
         (Request::SetPolicy { version, .. }, _) => {
             let set = scan.policies.iter().find(|policy| policy.version == *version).and_then(|policy| policy.set);
             (set != Some(place)).then(|| format!("policy {version} is stored as set at {set:?}"))
+        }
+        (request, _) => find_lost_return(records, request, place),
+    }
+}
+
+/// Looks for an acknowledged reversal or correction.
+fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> Option<String> {
+    match request {
+        Request::ReversePayment { payment, reference, .. } => {
+            let mut reversals = records.payments.get(payment).into_iter().flat_map(|seen| &seen.reversals);
+            let is_kept = reversals.any(|seen| seen.place == place && seen.reference == *reference);
+            (!is_kept).then(|| format!("reversal {reference} of payment {} is missing", payment.payment_id))
+        }
+        Request::CorrectEntry { entry, .. } => {
+            let is_kept = records.corrections.get(entry).is_some_and(|seen| seen.place == place);
+            (!is_kept).then(|| format!("the correction of the entry at {entry} is missing"))
         }
         _ => None,
     }

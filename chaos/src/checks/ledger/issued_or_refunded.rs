@@ -1,33 +1,48 @@
 //! V5: every payment has either issued stamps or a refund, never both, across all responses and
 //! scans.
 
-use crate::checks::case::IN_A_SCAN;
+use super::reversals::money_is_given_once;
+use crate::checks::case::{IN_A_SCAN, Mistakes};
 use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{
-    OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Read, ReadAnswer, RefundReason,
-    RefundSeen, Request, WriteAnswer, Written,
+    OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason,
+    RefundSeen, Request, WriteAnswer, Written, withdrawn_idr,
 };
 use crate::model::order_text;
-use crate::util::hash::Map;
+use crate::util::hash::{Map, Set};
+
+/// A payment or a refund. Those that a wrong entry or a correction made have that position too,
+/// because they share the name with another record.
+type Key<'a> = (&'a PaymentName, Option<Place>);
 
 /// Everything that was observed, each fact with the op that saw it first: the outcome and refund of
 /// each payment, and for each order its applied payment, its void and its use on a document.
-#[derive(Default)]
 struct Observations<'a> {
-    outcomes: Map<&'a PaymentName, (PaymentOutcome, u64)>,
+    mistakes: &'a Mistakes<'a>,
+    revocable: &'a Set<OrderId>,
+    outcomes: Map<Key<'a>, (PaymentOutcome, u64)>,
     applied: Map<OrderId, (&'a PaymentName, u64)>,
-    refunds: Map<&'a PaymentName, (&'a RefundSeen, u64)>,
+    refunds: Map<Key<'a>, (&'a RefundSeen, u64)>,
     /// Includes a log index at which the order was already voided.
     voided: Map<OrderId, (u64, u64)>,
     stamped: Map<OrderId, u64>,
 }
 
 impl<'a> Observations<'a> {
-    fn see(&mut self, finding: &mut Finding, name: &'a PaymentName, order: OrderId, outcome: PaymentOutcome, op: u64) {
+    fn payment_key(&self, name: &'a PaymentName, recorded: Place) -> Key<'a> {
+        (name, self.mistakes.is_entry(recorded).then_some(recorded))
+    }
+
+    fn refund_key(&self, refund: &'a RefundSeen) -> Key<'a> {
+        let is_separate = self.mistakes.is_entry(refund.due) || self.mistakes.is_correction(refund.due);
+        (&refund.payment, is_separate.then_some(refund.due))
+    }
+
+    fn see(&mut self, finding: &mut Finding, key @ (name, _): Key<'a>, order: OrderId, outcome: PaymentOutcome, op: u64) {
         finding.checked += 1;
         let id = &name.payment_id;
-        let first = *self.outcomes.entry(name).or_insert((outcome, op));
+        let first = *self.outcomes.entry(key).or_insert((outcome, op));
         if first.0 != outcome {
             finding.violated(&op_ids([first.1, op]), None, || {
                 format!("payment {id} was reported both as {:?} and as {outcome:?}", first.0)
@@ -48,8 +63,9 @@ impl<'a> Observations<'a> {
     fn see_refund(&mut self, finding: &mut Finding, shown: &'a RefundSeen, op: u64) {
         finding.checked += 1;
         let id = &shown.payment.payment_id;
-        let first = *self.refunds.entry(&shown.payment).or_insert((shown, op));
-        let owed = |refund: &RefundSeen| (refund.amount_idr, refund.reason, refund.due);
+        let key = self.refund_key(shown);
+        let first = *self.refunds.entry(key).or_insert((shown, op));
+        let owed = |refund: &RefundSeen| (refund.total_idr(), refund.reason, refund.due);
         if owed(first.0) != owed(shown) {
             finding.violated(&op_ids([first.1, op]), None, || {
                 format!("the refund due for payment {id} was reported both as {:?} and as {:?}", owed(first.0), owed(shown))
@@ -64,18 +80,18 @@ impl<'a> Observations<'a> {
             }),
             // Keep the observation that has the settlement.
             (None, Some(_)) => {
-                self.refunds.insert(&shown.payment, (shown, op));
+                self.refunds.insert(key, (shown, op));
             }
             _ => {}
         }
-        if shown.reason == RefundReason::Void {
+        if shown.reason.is_void() {
             self.voided.entry(shown.order).or_insert((shown.due.log_index, op));
         }
     }
 
     fn see_order(&mut self, finding: &mut Finding, shown: &'a OrderSeen, op: u64) {
         if let Some(payment) = &shown.paid_by {
-            self.see(finding, payment, shown.order, PaymentOutcome::Applied, op);
+            self.see(finding, (payment, None), shown.order, PaymentOutcome::Applied, op);
         }
         if let (OrderState::Voided, Some(voided)) = (shown.state, shown.settled) {
             self.voided.entry(shown.order).or_insert((voided.log_index, op));
@@ -101,9 +117,9 @@ impl<'a> Observations<'a> {
                 Request::RecordPayment { payment, order, .. },
                 WriteAnswer::Recorded { outcome, .. } | WriteAnswer::Noticed { outcome },
             ) => {
-                self.see(finding, payment, *order, *outcome, op);
+                self.see(finding, self.payment_key(payment, written.receipt.place), *order, *outcome, op);
             }
-            (Request::VoidOrder { order }, WriteAnswer::Voided { .. }) => {
+            (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, WriteAnswer::Voided { .. }) => {
                 self.voided.entry(*order).or_insert((written.receipt.place.log_index, op));
             }
             (Request::StampDocument { order, .. }, WriteAnswer::Stamped { .. }) => {
@@ -120,7 +136,7 @@ impl<'a> Observations<'a> {
             ReadAnswer::SerialStamped { order, .. } => {
                 self.stamped.entry(*order).or_insert(op);
             }
-            ReadAnswer::SerialVoided { order, .. } => {
+            ReadAnswer::SerialVoided { order, .. } if !self.revocable.contains(order) => {
                 self.voided.entry(*order).or_insert((read.read_index.unwrap_or(u64::MAX), op));
             }
             _ => {}
@@ -128,7 +144,7 @@ impl<'a> Observations<'a> {
     }
 
     fn see_payment(&mut self, finding: &mut Finding, shown: &'a PaymentSeen, op: u64) {
-        self.see(finding, &shown.payment, shown.order, shown.outcome, op);
+        self.see(finding, self.payment_key(&shown.payment, shown.recorded), shown.order, shown.outcome, op);
         if let Some(refund) = &shown.refund {
             self.see_refund(finding, refund, op);
         }
@@ -136,10 +152,10 @@ impl<'a> Observations<'a> {
 
     /// Cross-checks all observations, regardless of when they were made.
     fn conclude(&self, finding: &mut Finding) {
-        for (payment, (refund, op)) in &self.refunds {
-            let Some((outcome, other)) = self.outcomes.get(payment) else { continue };
+        for ((payment, _), (refund, op)) in &self.refunds {
+            let Some((outcome, other)) = self.outcomes.get(&self.payment_key(payment, refund.due)) else { continue };
             finding.checked += 1;
-            if refund.reason != RefundReason::of(*outcome).unwrap_or(RefundReason::Void) {
+            if !RefundReason::of(*outcome).map_or(refund.reason.is_void(), |reason| reason == refund.reason) {
                 finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
                         "payment {} was reported as {outcome:?}, but its refund has the reason {:?}",
@@ -193,7 +209,8 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let (outcomes, applied) = (case.lot.map(), case.lot.map());
-    let mut seen = Observations { outcomes, applied, refunds: Map::default(), voided: Map::default(), stamped: Map::default() };
+    let (mistakes, revocable, (refunds, voided, stamped)) = (&case.mistakes, &case.revocable, Default::default());
+    let mut seen = Observations { mistakes, revocable, outcomes, applied, refunds, voided, stamped };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {
@@ -204,12 +221,13 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     }
     for (node, _, records) in case.scans() {
         for shown in records.payments.values() {
-            seen.see(&mut finding, &shown.payment, shown.order, shown.outcome, IN_A_SCAN);
+            seen.see(&mut finding, seen.payment_key(&shown.payment, shown.recorded), shown.order, shown.outcome, IN_A_SCAN);
         }
         records.orders.values().for_each(|shown| seen.see_order(&mut finding, shown, IN_A_SCAN));
         records.refunds.values().for_each(|shown| seen.see_refund(&mut finding, shown, IN_A_SCAN));
         orders_match_payments(&mut finding, node, records);
         refunds_match_payments(&mut finding, node, records);
+        money_is_given_once(&mut finding, node, records);
     }
     seen.conclude(&mut finding);
     case.scans().for_each(|replica| seen.stays_void(&mut finding, replica));
@@ -220,11 +238,15 @@ fn op_ids(ops: [u64; 2]) -> Vec<u64> {
     ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
-/// In a scan, an order is issued if and only if a payment was applied to it.
+/// In a scan, an order is issued if and only if a payment was applied to it, even one that was
+/// corrected since.
 fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
+    let corrected = records.corrections.values().filter(|correction| correction.outcome == Some(PaymentOutcome::Applied));
+    let corrected: Map<OrderId, &PaymentName> = corrected.map(|correction| (correction.order, &correction.payment)).collect();
     for order in records.orders.values() {
         let payment = order.paid_by.as_ref().and_then(|name| records.payments.get(name));
-        let paid = payment.is_some_and(|payment| payment.outcome == PaymentOutcome::Applied && payment.order == order.order);
+        let paid = payment.is_some_and(|payment| payment.outcome == PaymentOutcome::Applied && payment.order == order.order)
+            || corrected.get(&order.order).is_some_and(|name| order.paid_by.as_ref() == Some(name));
         if paid != matches!(order.state, OrderState::Issued | OrderState::Voided) {
             finding.violated(&[], None, || {
                 format!("node {node}: order {} is {:?}, paid: {paid}", order_text(order.order), order.state)
@@ -243,8 +265,9 @@ fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords
     }
 }
 
-/// In a scan, a payment has a refund if and only if it does not pay for issued stamps. The refund
-/// is the full amount if the payment was never applied.
+/// In a scan, a payment has a refund if and only if it does not pay for issued stamps, unless
+/// the gateway has returned its money. The refund is the full amount if the payment was never
+/// applied.
 fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
         finding.checked += 1;
@@ -252,14 +275,21 @@ fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecord
         let refund = records.refunds.get(&payment.payment);
         let state = records.orders.get(&payment.order).map(|order| order.state);
         let fits = match (payment.outcome, refund) {
-            (PaymentOutcome::Applied, None) => state == Some(OrderState::Issued),
+            (PaymentOutcome::Applied, None) => {
+                state == Some(OrderState::Issued)
+                    || (state == Some(OrderState::Voided) && withdrawn_idr(&payment.reversals) > 0)
+            }
+            (PaymentOutcome::Applied, Some(refund)) if refund.reason == RefundReason::SellerFault => {
+                let returned_idr = withdrawn_idr(payment.reversals.iter().filter(|reversal| reversal.place < refund.due));
+                state == Some(OrderState::Voided) && refund.total_idr().wrapping_add(returned_idr) == payment.amount_idr
+            }
             (PaymentOutcome::Applied, Some(refund)) => {
                 state == Some(OrderState::Voided)
                     && refund.reason == RefundReason::Void
-                    && (1..=payment.amount_idr).contains(&refund.amount_idr)
+                    && (1..=payment.amount_idr.wrapping_sub(payment.fee_idr)).contains(&refund.total_idr())
             }
             (outcome, Some(refund)) => {
-                refund.amount_idr == payment.amount_idr && Some(refund.reason) == RefundReason::of(outcome)
+                refund.total_idr() == payment.amount_idr && Some(refund.reason) == RefundReason::of(outcome)
             }
             (_, None) => false,
         };

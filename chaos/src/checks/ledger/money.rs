@@ -1,8 +1,9 @@
 //! V6: the money totals balance at every observed index, so no money was lost or created.
 
+use super::reversals::given_idr;
 use crate::checks::evidence::ScanRecords;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{LedgerTotals, OrderState, PaymentOutcome, wire};
+use crate::history::{CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, wire, withdrawn_idr};
 use crate::util::hash::Map;
 
 /// The sums over the records of each scan, by node. The policy version is not included.
@@ -28,6 +29,9 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
     if let Some(hole) = &evidence.log.hole {
         finding.unsure(hole.clone());
     }
+    if let Some(index) = replay.unbalanced_at {
+        finding.violated(&[], Some(index), || "the totals of the replayed log do not balance".into());
+    }
     let samples = evidence.statuses.iter().filter_map(|sample| Some((sample.node, sample.applied_index, sample.totals?)));
     let scans = evidence
         .scans
@@ -40,7 +44,7 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         finding.checked += 1;
         if !balances(&totals) {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: the money received does not equal issued + held + refund due + refunded: {totals:?}")
+                format!("node {node}: received + lost does not equal issued + fees + held + refund due + refunded + reversed: {totals:?}")
             });
         } else if let Some(expected) = replay.totals_at(index)
             && *expected != totals
@@ -66,24 +70,40 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
 }
 
 fn balances(totals: &LedgerTotals) -> bool {
-    let LedgerTotals { received_idr, issued_value_idr, held_idr, refund_due_idr, refunded_idr, .. } = *totals;
-    let accounted = issued_value_idr.checked_add(held_idr).and_then(|sum| sum.checked_add(refund_due_idr));
-    accounted.and_then(|sum| sum.checked_add(refunded_idr)) == Some(received_idr)
+    totals.unaccounted_idr() == 0
 }
 
-/// The money that voids retained. No record stores it: it is the order's amount minus the refund.
-fn held(records: &ScanRecords) -> i64 {
-    let mut held_idr = 0;
-    for order in records.orders.values().filter(|order| order.state == OrderState::Voided) {
-        let refund = order.paid_by.as_ref().and_then(|name| records.refunds.get(name));
-        add(&mut held_idr, order.amount_idr.wrapping_sub(refund.map_or(0, |refund| refund.amount_idr)));
+/// No record stores the fee and the held money that are left of a payment. They are its amount
+/// minus what the buyer has in valid stamps and in money.
+fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &PaymentSeen) {
+    add(&mut totals.received_idr, payment.amount_idr);
+    add(&mut totals.reversed_idr, withdrawn_idr(&payment.reversals));
+    add(&mut totals.lost_idr, payment.lost_idr);
+    totals.reversals += payment.reversals.len() as u64;
+    if payment.outcome != PaymentOutcome::Applied {
+        totals.payments_refund_due += 1;
+        return;
     }
-    held_idr
+    totals.payments_applied += 1;
+    let left_idr = payment.amount_idr.wrapping_sub(given_idr(records, payment)).max(0);
+    let fees_idr = left_idr.min(payment.fee_idr);
+    add(&mut totals.fees_idr, fees_idr);
+    add(&mut totals.held_idr, left_idr.wrapping_sub(fees_idr));
+}
+
+/// A corrected entry leaves the amounts, but stays in the counts.
+fn count_correction(totals: &mut LedgerTotals, correction: &CorrectionSeen) {
+    totals.corrections += 1;
+    add(&mut totals.lost_idr, correction.loss_idr);
+    match correction.outcome {
+        None => totals.refunds_settled += 1,
+        Some(PaymentOutcome::Applied) => totals.payments_applied += 1,
+        Some(_) => totals.payments_refund_due += 1,
+    }
 }
 
 fn count(records: &ScanRecords) -> LedgerTotals {
-    let mut totals =
-        LedgerTotals { stampings: records.stampings.len() as u64, held_idr: held(records), ..LedgerTotals::default() };
+    let mut totals = LedgerTotals { stampings: records.stampings.len() as u64, ..LedgerTotals::default() };
     for order in records.orders.values() {
         let state = match order.state {
             OrderState::AwaitingPayment => &mut totals.orders_awaiting_payment,
@@ -94,24 +114,16 @@ fn count(records: &ScanRecords) -> LedgerTotals {
         };
         *state += 1;
         let quantity = order.serials.as_ref().map_or(0, |serials| u64::from(serials.quantity));
-        match order.state {
-            OrderState::Issued => {
-                totals.serials_issued += quantity;
-                add(&mut totals.issued_value_idr, order.amount_idr);
-            }
-            OrderState::Voided => totals.serials_voided += quantity,
-            OrderState::AwaitingPayment | OrderState::Cancelled | OrderState::Expired => {}
+        if matches!(order.state, OrderState::Issued | OrderState::Voided) {
+            totals.serials_issued += u64::from(order.valid_stamps());
+            totals.serials_voided += quantity - u64::from(order.valid_stamps());
+            add(&mut totals.issued_value_idr, order.valid_value_idr());
         }
     }
-    for payment in records.payments.values() {
-        add(&mut totals.received_idr, payment.amount_idr);
-        if payment.outcome == PaymentOutcome::Applied {
-            totals.payments_applied += 1;
-        } else {
-            totals.payments_refund_due += 1;
-        }
-    }
+    records.payments.values().for_each(|payment| count_payment(&mut totals, records, payment));
+    records.corrections.values().for_each(|correction| count_correction(&mut totals, correction));
     for refund in records.refunds.values() {
+        add(&mut totals.refunded_idr, refund.returned_idr);
         if refund.settled.is_some() {
             totals.refunds_settled += 1;
             add(&mut totals.refunded_idr, refund.amount_idr);
@@ -136,6 +148,11 @@ fn add_all(sums: &mut LedgerTotals, more: &LedgerTotals) {
     sums.payments_refund_due += more.payments_refund_due;
     sums.refunds_due += more.refunds_due;
     sums.refunds_settled += more.refunds_settled;
+    sums.reversals += more.reversals;
+    sums.corrections += more.corrections;
+    add(&mut sums.fees_idr, more.fees_idr);
+    add(&mut sums.reversed_idr, more.reversed_idr);
+    add(&mut sums.lost_idr, more.lost_idr);
     add(&mut sums.received_idr, more.received_idr);
     add(&mut sums.issued_value_idr, more.issued_value_idr);
     add(&mut sums.held_idr, more.held_idr);

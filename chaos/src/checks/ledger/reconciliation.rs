@@ -3,7 +3,7 @@
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
 //! and none is paid out twice. After a restore, a payment or a refund of the lost history may be
-//! missing.
+//! missing. [`super::returns`] compares the fees and the reversals.
 
 use std::cell::LazyCell;
 
@@ -28,6 +28,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     charged_is_recorded(case, &charges, &mut finding);
     recorded_is_charged(case, &charges, &mut finding);
     deliveries_match_calls(case, &mut finding);
+    super::returns::fees_and_reversals_agree(case, &mut finding);
     let paid_out = paid_out(case, &mut finding);
     paid_out_is_settled(case, &paid_out, &mut finding);
     settled_is_paid_out(case, &paid_out, &mut finding);
@@ -83,10 +84,10 @@ fn recorded_is_charged(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
         LazyCell::new(|| case.lot.provider.iter().map(|event| &event.payment).collect());
     let mut uncharged = 0;
     for (node, scan, records) in case.scans() {
-        for name in records.payments.keys().filter(|name| !charges.contains_key(*name)) {
+        for (name, seen) in records.payments.iter().filter(|(name, _)| !charges.contains_key(*name)) {
             finding.checked += 1;
             // The charge is in the missing part of the history.
-            if case.evidence.history_is_cut || noticed.contains(name) {
+            if case.evidence.history_is_cut || noticed.contains(name) || case.mistakes.is_left_uncorrected(seen.recorded) {
                 uncharged += 1;
                 continue;
             }
@@ -167,10 +168,13 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
         let index = Some(scan.header.applied_index);
         for (name, refund) in records.refunds.iter().filter(|(name, _)| !paid_out.contains_key(*name)) {
             finding.checked += 1;
-            if refund.settled.is_none() {
+            let Some(settled) = &refund.settled else { continue };
+            // The gateway paid it, which the comparison of the reversals confirms.
+            let mut reversals = records.payments.get(name).into_iter().flat_map(|payment| &payment.reversals);
+            if reversals.any(|reversal| reversal.place == settled.place && reversal.effect.amount_idr >= refund.amount_idr) {
                 continue;
             }
-            if case.evidence.history_is_cut {
+            if case.evidence.history_is_cut || case.mistakes.is_left_uncorrected(settled.place) {
                 finding.unsure("settled refunds have no payout in the provider's records, which are incomplete");
                 continue;
             }
@@ -203,7 +207,7 @@ fn was_lost(case: &Case, op: &Op) -> bool {
 }
 
 /// The log index at which the call was accepted.
-fn accepted_at(op: &Op) -> Option<u64> {
+pub(super) fn accepted_at(op: &Op) -> Option<u64> {
     match &op.known()?.outcome {
         Outcome::Written(written) => Some(written.receipt.place.log_index),
         _ => None,

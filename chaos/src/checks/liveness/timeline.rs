@@ -416,7 +416,12 @@ mod tests {
         use crate::history::WriteAnswer;
         let paid = |outcome| written(5, WriteAnswer::Recorded { outcome, serials: None });
         let applied = || paid(PaymentOutcome::Applied);
-        let other = Request::RecordPayment { payment: crate::checks::fixtures::name("two"), order: [2; 16], amount_idr: 1 };
+        let other = Request::RecordPayment {
+            payment: crate::checks::fixtures::name("two"),
+            order: [2; 16],
+            amount_idr: 1,
+            details: None,
+        };
         let ops = [
             call(1, [10, 60], pay("one"), applied()),
             call(2, [10, 50], pay("one"), applied()),

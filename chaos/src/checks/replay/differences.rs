@@ -25,6 +25,7 @@ pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<
         ("paid_by", issued.map(|issued| &issued.paid_by) == seen.paid_by.as_ref()),
         ("issued_at_ms", issued.map_or(0, |issued| issued.at_ms) == seen.issued_at_ms),
         ("stamped", issued.map_or(0, |issued| issued.documents.len()) == seen.stamped as usize),
+        ("revoked", issued.map_or(0, |issued| issued.revoked) == seen.revoked),
     ];
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
@@ -39,6 +40,10 @@ pub fn payment_difference(name: &PaymentName, model: &Payment, seen: &PaymentSee
         ("outcome", model.outcome == seen.outcome),
         ("recorded", model.recorded == seen.recorded),
         ("recorded_at_ms", model.recorded_at_ms == seen.recorded_at_ms),
+        ("fee_idr", model.fee_idr == seen.fee_idr),
+        ("aliases", model.aliases == seen.aliases),
+        ("reversals", model.reversals == seen.reversals),
+        ("lost_idr", model.lost_idr == seen.lost_idr),
     ];
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
@@ -54,6 +59,7 @@ pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) 
         ("amount_idr", model.amount_idr == seen.amount_idr),
         ("reason", model.reason == seen.reason),
         ("due", model.due.place == seen.due),
+        ("returned_idr", model.returned_idr == seen.returned_idr),
         ("due_at_ms", model.due.at_ms == seen.due_at_ms),
         ("settled", settled == seen_settled.map(|settled| (&settled.reference, settled.place, settled.settled_at_ms))),
     ];
@@ -99,6 +105,9 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
                 outcome == seen && *serials == seen_range
             }
             (Answer::Recorded { outcome, .. }, WriteAnswer::Noticed { outcome: seen }) => outcome == seen,
+            (Answer::Reversed(reversed), WriteAnswer::Reversed(seen)) => reversed == seen,
+            (Answer::Reversed(reversed), WriteAnswer::ReversalNoticed(seen)) => reversed.reversal.effect == *seen,
+            (Answer::Corrected(correction), WriteAnswer::Corrected(seen)) => correction == seen,
             _ => false,
         },
         _ => false,

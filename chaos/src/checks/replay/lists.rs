@@ -6,7 +6,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use indexmap::map::Slice;
 
 use super::differences::{order_difference, payment_difference, refund_difference};
-use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period};
+use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period, withdrawn_idr};
 use crate::model::{Ledger, Order, Payment, Refund, order_text};
 
 pub(crate) fn orders_mismatch(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
@@ -34,12 +34,13 @@ pub(crate) fn payments_mismatch(ledger: &Ledger, list: &PaymentList, shown: &[Pa
         list.after.as_ref().is_none_or(|after| name > after)
             && list.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
             && list.recorded.holds(payment.recorded_at_ms)
-            && (list.states.is_empty() || list.states.contains(&state(refund)))
+            && (list.states.is_empty() || list.states.contains(&state(payment, refund)))
     };
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
     // Refunds are stored in list order, so checking a page of only those takes time proportional to
     // its length.
-    let page = if list.states.is_empty() || list.states.contains(&PaymentState::Applied) {
+    let needs_no_refund = |state: &PaymentState| matches!(state, PaymentState::Applied | PaymentState::Reversed);
+    let page = if list.states.is_empty() || list.states.iter().any(needs_no_refund) {
         let recorded = within(ledger.payments.as_slice(), list.recorded, |payment| payment.recorded_at_ms);
         let wanted = recorded.iter().filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
         Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
@@ -65,10 +66,11 @@ pub(crate) fn shown_payment_difference(ledger: &Ledger, seen: &PaymentSeen) -> O
     payment_difference(name, &ledger.payments[name], seen).or(owed)
 }
 
-fn state(refund: Option<&Refund>) -> PaymentState {
+fn state(payment: &Payment, refund: Option<&Refund>) -> PaymentState {
     match refund {
-        None => PaymentState::Applied,
         Some(refund) if refund.settled.is_none() => PaymentState::RefundDue,
+        _ if withdrawn_idr(&payment.reversals) > 0 => PaymentState::Reversed,
+        None => PaymentState::Applied,
         Some(_) => PaymentState::Refunded,
     }
 }

@@ -34,6 +34,8 @@ const QUEUED_BATCHES_MAX: usize = 128;
 pub struct Replay {
     /// The totals after each entry that a sample or a scan names.
     totals: Map<u64, LedgerTotals>,
+    /// The first log index at which the replayed totals do not balance.
+    pub unbalanced_at: Option<u64>,
     /// The comparison of the scans with the model, which is part of V1.
     pub records: Finding,
     /// Nodes that were scanned at an index outside the exported log.
@@ -140,6 +142,9 @@ impl Replay {
             let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
             let expired = expired(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
+            if ledger.totals.unaccounted_idr() != 0 {
+                replay.unbalanced_at.get_or_insert(log_index);
+            }
             if wanted.contains(&log_index) {
                 replay.totals.insert(log_index, ledger.totals);
             }

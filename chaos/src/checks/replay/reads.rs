@@ -57,9 +57,9 @@ fn order_mismatch(asked: OrderId, model: Option<&Order>, answer: &ReadAnswer) ->
 }
 
 fn payment_mismatch(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -> Option<String> {
-    match (ledger.payments.get(asked), answer) {
+    match (ledger.find_payment(asked), answer) {
         (None, ReadAnswer::Absent) => None,
-        (Some(_), ReadAnswer::Payment(seen)) if seen.payment != *asked => {
+        (Some((name, _)), ReadAnswer::Payment(seen)) if seen.payment != *name => {
             Some(format!("payment {} was returned for a lookup of {}", seen.payment.payment_id, asked.payment_id))
         }
         (Some(_), ReadAnswer::Payment(seen)) => lists::shown_payment_difference(ledger, seen)
@@ -105,6 +105,9 @@ fn serial_mismatch(
     let expected = match (holder.state, holder.settled, stamped) {
         (OrderState::Voided, Some(voided), _) => {
             ReadAnswer::SerialVoided { order: *order, issued_at_ms: issued.at_ms, voided_at_ms: voided.at_ms }
+        }
+        _ if at >= holder.valid_stamps() as usize => {
+            ReadAnswer::SerialVoided { order: *order, issued_at_ms: issued.at_ms, voided_at_ms: issued.revoked_at_ms }
         }
         (_, _, Some((there, stamped))) => ReadAnswer::SerialStamped {
             order: *order,

@@ -3,7 +3,7 @@
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
 use crate::checks::Finding;
 use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
-use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
+use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen};
 use crate::model::{Ledger, Order, Series, order_text, series_code};
 use crate::proto::admin::{self, ScanHeader};
 use crate::util::hash::Set;
@@ -92,21 +92,22 @@ struct Presence<'a> {
     payments: Vec<bool>,
     refunds: Set<PaymentName>,
     stampings: Set<(OrderId, Digest)>,
+    corrections: Set<Place>,
 }
 
 impl<'a> Presence<'a> {
     fn new(ledger: &'a Ledger) -> Self {
         let (orders, payments) = (vec![false; ledger.orders.len()], vec![false; ledger.payments.len()]);
-        Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default() }
+        Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default(), corrections: Set::default() }
     }
 
     fn compare(&mut self, records: &[Scanned], faults: &mut Mismatches) {
-        let Ledger { orders, payments, refunds, .. } = self.ledger;
+        let Ledger { orders, payments, refunds, corrections, .. } = self.ledger;
         // Look up all rows first: the processor overlaps cache misses only in a short loop.
         let row = |record: &Scanned| match record {
             Scanned::Order(OrderSeen { order, .. }) | Scanned::Stamping(order, ..) => orders.get_index_of(order),
             Scanned::Payment(seen) => payments.get_index_of(&seen.payment),
-            Scanned::Refund(_) => None,
+            Scanned::Refund(_) | Scanned::Correction(_) => None,
         };
         let rows: Vec<Option<usize>> = records.iter().map(row).collect();
         for (record, row) in records.iter().zip(rows) {
@@ -131,6 +132,11 @@ impl<'a> Presence<'a> {
                     faults.scanned(difference, || stamping_name(*order));
                     self.stampings.insert((*order, *document));
                 }
+                Scanned::Correction(seen) => {
+                    let difference = corrections.get(&seen.entry).map(|model| (model != seen).then_some("its content"));
+                    faults.scanned(difference, || correction_name(seen.entry));
+                    self.corrections.insert(seen.entry);
+                }
             }
         }
     }
@@ -149,6 +155,13 @@ fn report_missing(ledger: &Ledger, there: &Presence, faults: &mut Mismatches) {
     for name in ledger.refunds.keys() {
         faults.modelled(there.refunds.contains(name), || refund_name(name));
     }
+    for entry in ledger.corrections.keys() {
+        faults.modelled(there.corrections.contains(entry), || correction_name(*entry));
+    }
+}
+
+fn correction_name(entry: Place) -> String {
+    format!("the correction of the entry at {entry}")
 }
 
 fn order_name(id: OrderId) -> String {

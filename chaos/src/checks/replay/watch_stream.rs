@@ -6,7 +6,7 @@ use std::path::Path;
 use super::Executed;
 use crate::checks::{Finding, Invariant};
 use crate::history::DelimitedReader;
-use crate::model::{Answer, Log, LoggedCommand, event_of, expired, restore_event};
+use crate::model::{Answer, Log, LoggedCommand, events_of, expired, restore_event};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
 
 /// Compares the recorded watch stream with the log, entry by entry.
@@ -91,7 +91,7 @@ fn events(executed: &Executed) -> Vec<LedgerEvent> {
     for (offset, (command, reply)) in (0..).zip(&executed.commands) {
         let mut push = |event| events.push(LedgerEvent { offset, event: Some(event) });
         match (command, &reply.answer) {
-            (LoggedCommand::Client(request), _) => event_of(request, reply).into_iter().for_each(&mut push),
+            (LoggedCommand::Client(request), _) => events_of(request, reply).for_each(&mut push),
             (LoggedCommand::ExpireOrders { .. }, Answer::Expired { orders }) => {
                 orders.iter().for_each(|order| push(expired(*order)));
             }

@@ -128,6 +128,9 @@ pub struct Verdict {
     pub orders_issued: u64,
     /// Rate of issued orders over the warm-up and fault phases.
     pub orders_per_s: f64,
+    /// Payments that `stampede reconcile` recorded. Absent unless notifications could be lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payments_recovered: Option<u64>,
     /// `null` if the scenario fixed its rate.
     #[serde(default)]
     pub sizing: Option<Sizing>,
@@ -253,6 +256,7 @@ impl Verdict {
             seed: facts.seed,
             orders_issued,
             orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
+            payments_recovered: facts.reconciliations.as_ref().map(|_| of_lots.payments_recovered),
             sizing: facts.sizing,
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,

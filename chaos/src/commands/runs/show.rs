@@ -75,6 +75,9 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
         writeln!(text, "load      {sizing}")?;
     }
     writeln!(text, "orders    {} issued, {} orders/s", verdict.orders_issued, verdict.orders_per_s)?;
+    if let Some(recovered) = verdict.payments_recovered {
+        writeln!(text, "payments  {recovered} recovered by reconciliation")?;
+    }
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
         writeln!(text, "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge; peak {peak_per_s}")?;
     }

@@ -26,7 +26,7 @@ pub(in super::super) fn place(order: u8, quantity: u32) -> LoggedCommand {
 
 pub(in super::super) fn pay(name: &str, order: u8, amount_idr: i64) -> LoggedCommand {
     let payment = PaymentName { gateway: "g".into(), payment_id: name.into() };
-    LoggedCommand::Client(Request::RecordPayment { payment, order: [order; 16], amount_idr })
+    LoggedCommand::Client(Request::RecordPayment { payment, order: [order; 16], amount_idr, details: None })
 }
 
 pub(in super::super) fn cancel(order: u8) -> LoggedCommand {

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use super::model::{Indicator, IndicatorState};
 use crate::checks::invariant::Invariant;
-use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
+use crate::history::wire;
+use crate::proto::admin::{GetStatusResponse, NodeRole};
 
 /// Log indexes whose digests are remembered: about twenty minutes' worth.
 const DIGESTS_MAX: usize = 16_384;
@@ -170,7 +171,7 @@ impl Money {
         for (node, status) in statuses {
             let Some(totals) = &status.totals else { continue };
             self.sums += 1;
-            let missing_idr = missing_idr(totals);
+            let missing_idr = wire::totals(totals).unaccounted_idr();
             if missing_idr != 0 {
                 let index = status.applied_index;
                 wrong = wrong.or(Some(format!("node {node} at index {index}: {missing_idr} IDR unaccounted for")));
@@ -185,13 +186,6 @@ impl Money {
             sums => IndicatorState::Held(format!("totals checked: {sums}")),
         }
     }
-}
-
-/// Money received minus money issued, held, due and refunded. The totals are untrusted, so the
-/// result can have any size and sign.
-fn missing_idr(totals: &Totals) -> i128 {
-    let spent = [totals.issued_value_idr, totals.held_idr, totals.refund_due_idr, totals.refunded_idr];
-    i128::from(totals.received_idr) - spent.into_iter().map(i128::from).sum::<i128>()
 }
 
 /// The first half of V14: once a majority is healthy, a write is acknowledged within the bound.
@@ -232,6 +226,7 @@ impl WriteRecovery {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::proto::admin::Totals;
 
     const NO_WRITES: Writes = Writes { are_due: false, acknowledged: 0 };
 

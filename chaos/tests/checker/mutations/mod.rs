@@ -6,6 +6,7 @@ mod calls;
 mod cluster;
 mod failures_2024;
 mod history;
+mod incidents;
 mod ledger;
 mod lists;
 mod lost_disks;

@@ -66,7 +66,7 @@ fn accepted_charge_is_recorded_unchanged() {
     assert_eq!(with(given_up(), nothing()), (0, 1), "it is unknown whether the notification arrived");
     let refused = |request| call(1, [1, 2], request, refused("PAYMENT_ID_REUSED"));
     assert_eq!(with(refused(pay("one")), nothing()), (1, 0), "the gateway will not report that money again");
-    let other_amount = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: 1 };
+    let other_amount = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: 1, details: None };
     assert_eq!(with(refused(other_amount), nothing()), (0, 1));
 }
 

@@ -1,0 +1,81 @@
+//! V25: a buyer whose payment notification was lost gets stamps or a refund from reconciliation,
+//! and a second reconciliation has no effect.
+//!
+//! It applies only to a scenario that can lose notifications. V7 compares each recovered payment
+//! with its charge.
+
+use crate::checks::evidence::Command;
+use crate::checks::failures_2024::has_stamps_or_money;
+use crate::checks::{Case, Evidence, Finding, Invariant};
+use crate::history::{ProviderStep, ReconcileRun};
+use crate::model::{Answer, describe};
+
+fn finding() -> Finding {
+    Finding::of(Invariant::LostNotices)
+}
+
+/// The number of the shard's payments that reconciliation recorded.
+#[must_use]
+pub fn recovered(case: &Case) -> u64 {
+    let Some(runs) = &case.evidence.facts.reconciliations else { return 0 };
+    let is_recovered = |Command { place, reply, .. }: &&Command| {
+        matches!(reply.answer, Answer::Recorded { .. }) && !reply.replayed && runs.iter().any(|run| run.wrote(place.log_index))
+    };
+    case.lot.commands.iter().filter(is_recovered).count() as u64
+}
+
+#[must_use]
+pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
+    let runs = case.evidence.facts.reconciliations.as_ref()?;
+    let mut finding = finding();
+    // A scenario without reconciliation has had its chance too.
+    let has_had_its_chance = !case.evidence.history_is_cut && (runs.is_empty() || runs.iter().any(ReconcileRun::is_complete));
+    let scanned = case.evidence.scans.values().map(|scan| scan.header.applied_index);
+    let last_index = scanned.chain(runs.iter().map(|run| run.through_index)).max().unwrap_or(0);
+    for lost in case.lot.provider.iter().filter(|event| event.step == ProviderStep::NoticeLost) {
+        // V1 reports a replica that was scanned too early.
+        for (node, _, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index == last_index) {
+            finding.checked += 1;
+            if has_stamps_or_money(records, &lost.payment) {
+                continue;
+            }
+            if has_had_its_chance {
+                let (id, amount_idr) = (&lost.payment.payment_id, lost.amount_idr);
+                finding.violated(&[], Some(last_index), || {
+                    format!(
+                        "node {node}: payment {id} of {amount_idr} was charged, but its buyer has neither stamps nor a refund"
+                    )
+                });
+            } else {
+                finding.doubt(1, "lost payments are not in the ledger, and no reconciliation finished");
+            }
+        }
+    }
+    let repeats = || runs.iter().skip_while(|run| !run.is_complete()).skip(1);
+    for command in case.lot.commands.iter().filter(|command| repeats().any(|run| run.wrote(command.place.log_index))) {
+        finding.violated(&[], Some(command.place.log_index), || {
+            format!("a repeated reconciliation wrote to the log: {}", describe::request(&command.request))
+        });
+    }
+    Some(finding)
+}
+
+/// Each run of the command must end without a difference, and one must have had work to do.
+#[must_use]
+pub fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<Finding> {
+    let mut finding = finding();
+    for (nth, run) in (1..).zip(evidence.facts.reconciliations.as_ref()?) {
+        finding.checked += 1;
+        match run.exit {
+            Some(0) => {}
+            Some(ReconcileRun::DIFFERS) => finding.violated(&[], Some(run.through_index), || {
+                format!("reconciliation {nth} left differences between the statement and the ledger")
+            }),
+            _ => finding.unsure(format!("reconciliation {nth} did not finish")),
+        }
+    }
+    if recovered == 0 {
+        finding.unsure("there was nothing to check: reconciliation recovered no payment");
+    }
+    Some(finding)
+}

@@ -1,0 +1,61 @@
+//! Part of V7: each payment has the fee that the provider added, and the reversals that it made.
+
+use super::reconciliation::accepted_at;
+use crate::checks::case::NaturalId;
+use crate::checks::{Case, Finding};
+use crate::history::{PaymentName, PaymentSeen, ProviderStep, ReversalKind, Text};
+use crate::util::hash::Map;
+
+/// What the provider's books say about one charge.
+#[derive(Default)]
+struct Booked<'a> {
+    fee_idr: i64,
+    /// Reference, kind and amount, oldest first.
+    returns: Vec<(&'a Text, ReversalKind, i64)>,
+}
+
+pub(super) fn fees_and_reversals_agree(case: &Case, finding: &mut Finding) {
+    let mut books: Map<&PaymentName, Booked> = Map::default();
+    for event in &case.lot.provider {
+        match &event.step {
+            ProviderStep::FeeAdded => books.entry(&event.payment).or_default().fee_idr = event.amount_idr,
+            ProviderStep::Returned { reference, kind } => {
+                books.entry(&event.payment).or_default().returns.push((reference, *kind, event.amount_idr));
+            }
+            _ => {}
+        }
+    }
+    let nothing = Booked::default();
+    for (node, scan, records) in case.scans() {
+        for (name, seen) in &records.payments {
+            let booked = books.get(name).unwrap_or(&nothing);
+            finding.checked += booked.returns.len() as u64;
+            match difference(case, booked, seen, scan.header.applied_index) {
+                Ok(untold) => finding.doubt(untold, "reversals are not in the ledger, and no report of them was accepted"),
+                Err(_) if case.evidence.history_is_cut => {
+                    finding.doubt(1, "payments differ from the provider's records, which are incomplete")
+                }
+                Err(fault) => finding.violated(&[], Some(scan.header.applied_index), || {
+                    format!("node {node}: payment {} {fault}", name.payment_id)
+                }),
+            }
+        }
+    }
+}
+
+/// Returns the number of reversals that the ledger had not accepted by `applied_index`, or what it
+/// has wrong.
+fn difference(case: &Case, booked: &Booked, seen: &PaymentSeen, applied_index: u64) -> Result<u64, String> {
+    if seen.fee_idr != booked.fee_idr {
+        return Err(format!("was charged with a fee of {}, but recorded with {}", booked.fee_idr, seen.fee_idr));
+    }
+    let recorded: Vec<_> = seen.reversals.iter().map(|one| (&one.reference, one.effect.kind, one.effect.amount_idr)).collect();
+    let was_accepted = |(reference, ..): &(&Text, ReversalKind, i64)| {
+        let id = NaturalId::Reversal(&seen.payment, reference);
+        case.groups.get(&id).into_iter().flatten().any(|op| accepted_at(op).is_some_and(|index| index <= applied_index))
+    };
+    match booked.returns.strip_prefix(recorded.as_slice()) {
+        Some(missing) if !missing.iter().any(was_accepted) => Ok(missing.len() as u64),
+        _ => Err(format!("had the reversals {:?} at the gateway, but has {recorded:?} in the ledger", booked.returns)),
+    }
+}

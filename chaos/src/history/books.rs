@@ -1,0 +1,43 @@
+//! The books of the simulated payment provider, which the checker compares with the ledger.
+
+use super::payments::ReversalKind;
+use super::record::{OpId, OrderId, PaymentName, Text};
+
+/// One entry in the books.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ProviderEvent {
+    pub at_ns: u64,
+    pub payment: PaymentName,
+    pub order: OrderId,
+    pub amount_idr: i64,
+    pub step: ProviderStep,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ProviderStep {
+    ChargeAccepted,
+    /// A refund was paid out under this reference.
+    PaidOut {
+        reference: Text,
+    },
+    /// The n-th delivery, from 1, is op `op`.
+    NoticeSent {
+        nth: u32,
+        op: OpId,
+    },
+    /// `accepted`: the provider counts it as delivered (2xx) and will not repeat it for want of an answer.
+    NoticeAnswered {
+        nth: u32,
+        op: OpId,
+        accepted: bool,
+    },
+    /// The charge includes a fee on top of the price. The event's amount is the fee.
+    FeeAdded,
+    /// Money went back to the buyer. The event's amount is that of this reversal.
+    Returned {
+        reference: Text,
+        kind: ReversalKind,
+    },
+    /// No notification was accepted, and none will be sent any more.
+    NoticeLost,
+}

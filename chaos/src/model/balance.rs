@@ -1,0 +1,78 @@
+//! Model rules that voids, reversals and corrections share: voiding stamps, and dividing what is
+//! left of a payment.
+
+use super::ledger::{Ledger, Order};
+use crate::history::{OrderId, OrderState, PaymentName, PaymentOutcome, Place, withdrawn_idr};
+
+/// The difference between a payment's amount and what its buyer has in stamps and money.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Balance {
+    /// What the buyer did not get back of the fee.
+    fees_idr: i64,
+    /// What the seller kept of the price of void stamps.
+    held_idr: i64,
+    pub(super) lost_idr: i64,
+}
+
+impl Ledger {
+    /// The order that this payment issued.
+    pub(super) fn issued_by(&self, name: &PaymentName) -> Option<(OrderId, &Order)> {
+        let payment = &self.payments[name];
+        (payment.outcome == PaymentOutcome::Applied).then(|| (payment.order, &self.orders[&payment.order]))
+    }
+
+    pub(super) fn balance(&self, name: &PaymentName) -> Balance {
+        let payment = &self.payments[name];
+        let stamps_idr = self.issued_by(name).map_or(0, |(_, order)| order.value_of(order.valid_stamps()));
+        let refund_idr = self.refunds.get(name).map_or(0, |refund| refund.amount_idr + refund.returned_idr);
+        let left_idr = payment.amount_idr - stamps_idr - refund_idr - withdrawn_idr(&payment.reversals);
+        // Held money is used up first, so the fee is the last to go.
+        let fees_idr = left_idr.clamp(0, payment.fee_idr);
+        Balance { fees_idr, held_idr: (left_idr - fees_idr).max(0), lost_idr: (-left_idr).max(0) }
+    }
+
+    /// Replaces one payment's part of the totals.
+    pub(super) fn replace_balance(&mut self, before: Balance, after: Balance) {
+        self.totals.fees_idr += after.fees_idr - before.fees_idr;
+        self.totals.held_idr += after.held_idr - before.held_idr;
+        self.totals.lost_idr += after.lost_idr - before.lost_idr;
+    }
+
+    /// Updates the totals and the payment's loss after its stamps, refund or reversals changed.
+    pub(super) fn rebalance(&mut self, name: &PaymentName, before: Balance) {
+        let after = self.balance(name);
+        self.replace_balance(before, after);
+        self.payments[name].lost_idr = after.lost_idr;
+    }
+
+    /// Moves `stamps` of an order from the issued to the voided ones in all counts.
+    pub(super) fn count_as_void(&mut self, id: OrderId, stamps: u32) {
+        let order = &self.orders[&id];
+        let series = self.series.get_mut(&order.series).expect("an order's series was there when it was placed");
+        series.issued -= u64::from(stamps);
+        series.voided += u64::from(stamps);
+        self.totals.serials_issued -= u64::from(stamps);
+        self.totals.serials_voided += u64::from(stamps);
+        self.totals.issued_value_idr -= order.value_of(stamps);
+    }
+
+    /// Voids unused stamps, the last ones first, until at most `revoked_max` are void. Returns how
+    /// many it voided, and whether that voided the order.
+    pub(super) fn revoke(&mut self, place: Place, id: OrderId, revoked_max: u32) -> (u32, bool) {
+        let order = &mut self.orders[&id];
+        let Some(issued) = order.issued.as_mut().filter(|_| order.state == OrderState::Issued) else { return (0, false) };
+        let used = u32::try_from(issued.documents.len()).expect("each document has a stamp");
+        let stamps = revoked_max.min(order.quantity - used).saturating_sub(issued.revoked);
+        if stamps == 0 {
+            return (0, false);
+        }
+        (issued.revoked, issued.revoked_at_ms) = (issued.revoked + stamps, self.now_ms);
+        let voids_order = issued.revoked == order.quantity;
+        self.count_as_void(id, stamps);
+        if voids_order {
+            self.leave_state(id, OrderState::Voided, place);
+            self.totals.orders_voided += 1;
+        }
+        (stamps, voids_order)
+    }
+}

@@ -1,0 +1,85 @@
+//! Model rules for undoing a wrong payment or a wrong settlement.
+
+use super::balance::Balance;
+use super::ledger::Ledger;
+use super::reply::{Answer, Reply, differing, executed, refused, replay};
+use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text};
+
+impl Ledger {
+    pub(super) fn correct_entry(&mut self, place: Place, name: &PaymentName, entry: Place, reason: &Text) -> Reply {
+        if let Some(there) = self.corrections.get(&entry) {
+            let differs = differing(&[("payment_id", there.payment != *name), ("reason", there.reason != *reason)]);
+            return if differs.is_empty() {
+                replay(there.place, Answer::Corrected(Box::new(there.clone())))
+            } else {
+                refused(place, "CORRECTION_REUSED", differs)
+            };
+        }
+        let Some(payment) = self.payments.get(name) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        let settled = self.refunds.get(name).and_then(|refund| refund.settled.as_ref()).map(|(_, settled)| settled.place);
+        let is_settlement = settled == Some(entry);
+        if !is_settlement && payment.recorded != entry {
+            return refused(place, "ENTRY_UNKNOWN", vec![]);
+        }
+        if !payment.reversals.is_empty() {
+            return refused(place, "PAYMENT_REVERSED", vec![]);
+        }
+        if !is_settlement && settled.is_some() {
+            return refused(place, "REFUND_SETTLED", vec![]);
+        }
+        let mut correction = CorrectionSeen {
+            payment: name.clone(),
+            entry,
+            outcome: (!is_settlement).then_some(payment.outcome),
+            order: payment.order,
+            amount_idr: payment.amount_idr,
+            reason: reason.clone(),
+            stamps_voided: 0,
+            voids_order: false,
+            loss_idr: 0,
+            place,
+            corrected_at_ms: self.now_ms,
+        };
+        if is_settlement {
+            correction.amount_idr = self.undo_settlement(place, name);
+        } else {
+            self.undo_payment(&mut correction);
+        }
+        self.totals.corrections += 1;
+        self.corrections.insert(entry, correction.clone());
+        executed(place, Answer::Corrected(Box::new(correction)))
+    }
+
+    /// Makes the refund due again, at the end of the list but with its age. Returns its amount.
+    fn undo_settlement(&mut self, place: Place, name: &PaymentName) -> i64 {
+        let refund = self.refunds.get_mut(name).expect("looked up by the caller");
+        (refund.settled, refund.due.place) = (None, place);
+        self.refunds_due.insert(place, name.clone());
+        self.totals.refunds_due += 1;
+        self.totals.refund_due_idr += refund.amount_idr;
+        self.totals.refunded_idr -= refund.amount_idr;
+        refund.amount_idr
+    }
+
+    fn undo_payment(&mut self, correction: &mut CorrectionSeen) {
+        let name = &correction.payment;
+        self.replace_balance(self.balance(name), Balance::default());
+        if let Some((id, _)) = self.issued_by(name) {
+            (correction.stamps_voided, correction.voids_order) = self.revoke(correction.place, id, u32::MAX);
+            let order = &mut self.orders[&id];
+            correction.loss_idr = order.value_of(order.valid_stamps());
+            // The stamps of an order that was voided before now count as void by the correction.
+            if let (OrderState::Voided, Some(issued)) = (order.state, &mut order.issued) {
+                issued.revoked = order.quantity;
+            }
+        }
+        if let Some(refund) = self.refunds.remove(name) {
+            self.refunds_due.remove(&refund.due.place);
+            self.totals.refunds_due -= 1;
+            self.totals.refund_due_idr -= refund.amount_idr;
+        }
+        self.totals.received_idr -= correction.amount_idr;
+        self.totals.lost_idr += correction.loss_idr;
+        self.remove_payment(name);
+    }
+}

@@ -1,0 +1,145 @@
+//! Model rules for recording a payment, and for finding one by any of its ids.
+
+use super::ledger::{Ledger, Payment, Series};
+use super::reply::{Answer, Reply, differing, executed, refused, replay};
+use crate::history::{OrderId, OrderState, PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason, Text};
+
+/// At Xendit, a UUID with and without one of these is one id.
+const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
+const UUID_CHARS: usize = 36;
+
+fn with_id(name: &PaymentName, payment_id: PaymentId) -> PaymentName {
+    PaymentName { gateway: name.gateway.clone(), payment_id }
+}
+
+/// The other ways in which the gateway writes this id.
+fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
+    let is_uuid = |text: &&str| text.len() == UUID_CHARS && uuid::Uuid::try_parse(text).is_ok();
+    let id = &*name.payment_id;
+    if name.gateway != "xendit" || id.len() < UUID_CHARS {
+        Vec::new()
+    } else if is_uuid(&id) {
+        XENDIT_PREFIXES.iter().map(|prefix| with_id(name, format!("{prefix}{id}").into())).collect()
+    } else {
+        let bare = XENDIT_PREFIXES.iter().filter_map(|prefix| id.strip_prefix(prefix)).filter(is_uuid);
+        bare.map(|id| with_id(name, id.into())).collect()
+    }
+}
+
+impl Payment {
+    /// The fields in which a repeated report differs. If either report states no fee, it may give
+    /// the other's amount with or without the fee.
+    fn differences(&self, order: OrderId, amount_idr: i64, fee_idr: i64) -> Vec<Text> {
+        let both_state_fees = self.fee_idr > 0 && fee_idr > 0;
+        let lacks_only_the_fee = !both_state_fees && self.amount_idr - self.fee_idr == amount_idr - fee_idr;
+        differing(&[
+            ("order_id", self.order != order),
+            ("amount_idr", self.amount_idr != amount_idr && !lacks_only_the_fee),
+            ("fee_idr", both_state_fees && self.fee_idr != fee_idr),
+        ])
+    }
+}
+
+impl Ledger {
+    /// The payment that has `id` as its name or as an alias, with the name that it is recorded
+    /// under.
+    #[must_use]
+    pub fn find_payment(&self, id: &PaymentName) -> Option<(&PaymentName, &Payment)> {
+        self.recorded_as(id).or_else(|| {
+            let name = self.aliases.get(id).or_else(|| other_spellings(id).iter().find_map(|id| self.aliases.get(id)))?;
+            self.payments.get_key_value(name)
+        })
+    }
+
+    fn recorded_as(&self, name: &PaymentName) -> Option<(&PaymentName, &Payment)> {
+        let named = |name: &PaymentName| self.payments.get_key_value(name);
+        named(name).or_else(|| other_spellings(name).iter().find_map(named))
+    }
+
+    /// The payment that a report repeats.
+    fn repeated(&self, name: &PaymentName, order: OrderId, details: &PaymentDetails) -> Option<&Payment> {
+        let exclusive = || self.find_payment(&with_id(name, details.exclusive_id.clone()?));
+        let of_order = |id: &PaymentId| self.recorded_as(&with_id(name, id.clone())).filter(|(_, there)| there.order == order);
+        let found = self.find_payment(name).or_else(exclusive).or_else(|| details.other_ids.iter().find_map(of_order));
+        found.map(|(_, payment)| payment)
+    }
+
+    pub(super) fn record_payment(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        id: OrderId,
+        amount_idr: i64,
+        details: Option<&PaymentDetails>,
+    ) -> Reply {
+        let none = PaymentDetails::default();
+        let details = details.unwrap_or(&none);
+        if let Some(there) = self.repeated(name, id, details) {
+            let differs = there.differences(id, amount_idr, details.fee_idr);
+            let serials = (there.outcome == PaymentOutcome::Applied).then(|| self.serials(there.order));
+            let answer = Answer::Recorded { outcome: there.outcome, serials };
+            return if differs.is_empty() {
+                replay(there.recorded, answer)
+            } else {
+                refused(place, "PAYMENT_ID_REUSED", differs)
+            };
+        }
+        let outcome = self.payment_outcome(id, amount_idr, details.fee_idr);
+        let mut fee_idr = details.fee_idr;
+        self.totals.received_idr += amount_idr;
+        let serials = if let Some(reason) = RefundReason::of(outcome) {
+            self.totals.payments_refund_due += 1;
+            self.owe(place, name, id, amount_idr, reason);
+            None
+        } else {
+            self.issue(place, id, name.clone());
+            let price_idr = self.orders[&id].amount_idr;
+            // A stated fee counts as 0 if the amount itself is the price.
+            fee_idr = amount_idr - price_idr;
+            self.totals.payments_applied += 1;
+            self.totals.issued_value_idr += price_idr;
+            self.totals.fees_idr += fee_idr;
+            Some(self.serials(id))
+        };
+        let (recorded, recorded_at_ms, aliases, reversals) = (place, self.now_ms, Vec::new(), Vec::new());
+        let payment =
+            Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr: 0 };
+        self.payments.insert(name.clone(), payment);
+        details.exclusive_id.iter().chain(&details.other_ids).for_each(|id| self.add_alias(name, id));
+        executed(place, Answer::Recorded { outcome, serials })
+    }
+
+    /// Does nothing if `id` already names a payment.
+    fn add_alias(&mut self, name: &PaymentName, id: &PaymentId) {
+        let alias = with_id(name, id.clone());
+        if self.find_payment(&alias).is_none() {
+            self.aliases.insert(alias, name.clone());
+            self.payments[name].aliases.push(id.clone());
+        }
+    }
+
+    /// Removes a payment and frees its ids.
+    pub(super) fn remove_payment(&mut self, name: &PaymentName) {
+        // The others must stay in the order of time.
+        for id in self.payments.shift_remove(name).into_iter().flat_map(|payment| payment.aliases) {
+            self.aliases.remove(&with_id(name, id));
+        }
+    }
+
+    fn payment_outcome(&self, id: OrderId, amount_idr: i64, fee_idr: i64) -> PaymentOutcome {
+        let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
+        let too_few = |stock: fn(&Series) -> u64| {
+            self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
+        };
+        match order.state {
+            OrderState::Cancelled => PaymentOutcome::OrderCancelled,
+            OrderState::Voided => PaymentOutcome::OrderVoided,
+            OrderState::Issued => PaymentOutcome::AlreadyPaid,
+            _ if ![amount_idr, amount_idr - fee_idr].contains(&order.amount_idr) => PaymentOutcome::WrongAmount,
+            OrderState::Expired if too_few(Series::free) => PaymentOutcome::NoStock,
+            // Only a gap can take stamps that are reserved.
+            OrderState::AwaitingPayment if too_few(Series::remaining) => PaymentOutcome::NoStock,
+            OrderState::Expired | OrderState::AwaitingPayment => PaymentOutcome::Applied,
+        }
+    }
+}

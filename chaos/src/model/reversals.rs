@@ -1,0 +1,139 @@
+//! Model rules for money that went back to the buyer at the gateway.
+
+use super::ledger::{Ledger, Payment};
+use super::reply::{Answer, Reply, differing, executed, refused, replay};
+use crate::history::{
+    PaymentName, PaymentReversed, Place, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, Text, withdrawn_idr,
+};
+
+/// Beyond this many reversals, a payment takes only one that returns all that is left.
+const PARTIAL_REVERSALS_MAX: usize = 16;
+
+fn answer(name: &PaymentName, payment: &Payment, reversal: &ReversalSeen) -> Answer {
+    Answer::Reversed(Box::new(PaymentReversed { payment: name.clone(), order: payment.order, reversal: reversal.clone() }))
+}
+
+impl Payment {
+    /// Each reversal with the sum of it and the earlier ones.
+    fn running_totals(&self) -> impl Iterator<Item = (&ReversalSeen, i64)> {
+        self.reversals.iter().scan(0, |total_idr, reversal| {
+            *total_idr += reversal.effect.amount_idr;
+            Some((reversal, *total_idr))
+        })
+    }
+
+    /// The amount that a request states, if `earlier_idr` went back before it.
+    const fn stated_idr(&self, stated: ReversedAmount, earlier_idr: i64) -> i64 {
+        match stated {
+            ReversedAmount::Part(idr) => idr,
+            ReversedAmount::Total(idr) => idr - earlier_idr,
+            ReversedAmount::Rest => self.amount_idr - earlier_idr,
+        }
+    }
+}
+
+impl Ledger {
+    pub(super) fn reverse_payment(
+        &mut self,
+        place: Place,
+        id: &PaymentName,
+        reference: &Text,
+        kind: ReversalKind,
+        stated: ReversedAmount,
+    ) -> Reply {
+        let Some((name, payment)) = self.find_payment(id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        if let Some((there, total_idr)) = payment.running_totals().find(|(there, _)| there.reference == *reference) {
+            let ReversalEffect { amount_idr, .. } = there.effect;
+            let is_same_amount = payment.stated_idr(stated, total_idr - amount_idr) == amount_idr;
+            let differs = differing(&[("kind", there.effect.kind != kind), ("amount_idr", !is_same_amount)]);
+            return if differs.is_empty() {
+                replay(there.place, answer(name, payment, there))
+            } else {
+                refused(place, "REVERSAL_REUSED", differs)
+            };
+        }
+        if let Some((there, _)) = payment.running_totals().find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0) {
+            return replay(there.place, answer(name, payment, there));
+        }
+        let earlier_idr = payment.running_totals().last().map_or(0, |(_, total_idr)| total_idr);
+        let (amount_idr, left_idr) = (payment.stated_idr(stated, earlier_idr), payment.amount_idr - earlier_idr);
+        if amount_idr > left_idr {
+            return refused(place, "REVERSAL_TOO_LARGE", vec![]);
+        }
+        if amount_idr < left_idr && payment.reversals.len() >= PARTIAL_REVERSALS_MAX {
+            return refused(place, "REVERSALS_FULL", vec![]);
+        }
+        let name = name.clone();
+        let reversal = self.take_back(place, &name, reference, kind, amount_idr);
+        executed(place, answer(&name, &self.payments[&name], &reversal))
+    }
+
+    /// Uses the amount for the refund, then for stamps, then for held money and the fee.
+    fn take_back(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        reference: &Text,
+        kind: ReversalKind,
+        amount_idr: i64,
+    ) -> ReversalSeen {
+        let before = self.balance(name);
+        let (refund_part_idr, settles_refund) = self.pay_refund(place, name, reference, kind, amount_idr);
+        let taken_idr = withdrawn_idr(&self.payments[name].reversals) + amount_idr - refund_part_idr;
+        let paid_for =
+            self.issued_by(name).map(|(id, order)| (id, u32::try_from(taken_idr / order.value_of(1)).unwrap_or(u32::MAX)));
+        let (stamps_voided, voids_order) = paid_for.map_or((0, false), |(id, stamps)| self.revoke(place, id, stamps));
+        let effect = ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr: 0 };
+        let (reference, reversed_at_ms) = (reference.clone(), self.now_ms);
+        self.payments[name].reversals.push(ReversalSeen {
+            reference,
+            effect,
+            settles_refund,
+            voids_order,
+            place,
+            reversed_at_ms,
+        });
+        self.totals.reversals += 1;
+        self.totals.reversed_idr += amount_idr - refund_part_idr;
+        self.rebalance(name, before);
+        let payment = &mut self.payments[name];
+        let reversal = payment.reversals.last_mut().expect("it was just added");
+        // The loss shrinks when two parts together pay for a stamp.
+        reversal.effect.loss_idr = (payment.lost_idr - before.lost_idr).max(0);
+        reversal.clone()
+    }
+
+    /// Returns the part of the amount that pays the payment's refund, and whether that settles it.
+    fn pay_refund(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        reference: &Text,
+        kind: ReversalKind,
+        amount_idr: i64,
+    ) -> (i64, bool) {
+        let Some(refund) = self.refunds.get_mut(name) else { return (0, false) };
+        let due_idr = refund.amount_idr;
+        match (&refund.settled, kind) {
+            (Some(_), ReversalKind::Chargeback) => (0, false),
+            (Some(_), ReversalKind::Refund) => {
+                let counted_idr: i64 = self.payments[name].reversals.iter().map(|earlier| earlier.effect.refund_part_idr).sum();
+                (amount_idr.min(due_idr + refund.returned_idr - counted_idr), false)
+            }
+            (None, _) if amount_idr >= due_idr => {
+                self.settle(place, name, reference);
+                (due_idr, true)
+            }
+            (None, _) => {
+                refund.amount_idr -= amount_idr;
+                refund.returned_idr += amount_idr;
+                self.totals.refund_due_idr -= amount_idr;
+                self.totals.refunded_idr += amount_idr;
+                (amount_idr, false)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

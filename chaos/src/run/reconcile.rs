@@ -1,0 +1,57 @@
+//! Reconciliation after the heal: the provider writes its statement, and the tool runs
+//! `stampede reconcile --apply` on it as an operator would.
+
+use std::fs::File;
+use std::io::BufWriter;
+
+use anyhow::Context;
+
+use super::RunProblems;
+use crate::cluster::Cluster;
+use crate::history::{ReconcileRun, RunFolder};
+use crate::scenario::Traffic;
+use crate::traffic::Workload;
+
+/// Writes the statement and, if the scenario asks for it, reconciles it twice. The buyers, the
+/// provider and the clerk must have finished, so that what the log gains is the command's doing.
+///
+/// # Errors
+/// The statement or the history cannot be written.
+pub(super) async fn reconcile(
+    traffic: &Traffic,
+    market: &Workload,
+    cluster: &Cluster,
+    folder: &RunFolder,
+    aftermath: &mut RunProblems,
+) -> anyhow::Result<()> {
+    let statement = &market.provider.statement;
+    File::create(folder.statement()).and_then(|file| statement.write(BufWriter::new(file))).context("writing statement.csv")?;
+    if !traffic.reconcile {
+        return Ok(());
+    }
+    let lost = statement.lost_notices();
+    let expect = |notice: &_| market.client.expect_indirect(market.provider.session(), Clone::clone(notice));
+    let _recorded_by_command = lost.iter().map(expect).collect::<Result<Vec<_>, _>>()?;
+    market.left_unknown.lock().extend(lost);
+    for nth in 1..=2 {
+        let after_index = applied_index(cluster).await;
+        let exit = aftermath.note(run_once(cluster, folder, nth).await).flatten();
+        aftermath.reconciliations.push(ReconcileRun { after_index, through_index: applied_index(cluster).await, exit });
+    }
+    Ok(())
+}
+
+/// Returns the command's exit code, and keeps its output in the run's folder.
+async fn run_once(cluster: &Cluster, folder: &RunFolder, nth: u32) -> anyhow::Result<Option<i32>> {
+    let commands = cluster.member_commands().context("traffic.reconcile needs nodes that the tool started")?;
+    let output = commands.reconcile(&folder.statement().canonicalize()?, &cluster.addresses()).await?;
+    let name = format!("reconcile-{nth}.txt");
+    std::fs::write(folder.root().join(&name), [output.stdout, output.stderr].concat())
+        .with_context(|| format!("writing {name}"))?;
+    Ok(output.status.code())
+}
+
+/// Covers every acknowledged write, because the leader applies one before it responds.
+async fn applied_index(cluster: &Cluster) -> u64 {
+    cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max().unwrap_or_default()
+}

@@ -1,0 +1,132 @@
+//! Incidents with a payment: reversals at the gateway, a clerk's wrong entries, and the seller's
+//! void.
+//!
+//! The steps of one incident run one after the other, and each is retried until its outcome is
+//! known. The refund clerk leaves its payment alone. The provider's books therefore say exactly what
+//! the ledger must hold in the end.
+
+mod plan;
+
+pub(super) use plan::draw_incidents;
+pub use plan::{Incident, Reversal};
+
+use super::Workload;
+use super::charge::Charge;
+use super::clerk::{pay_out, reference_of};
+use super::plan::Buyer;
+use super::retry::RetryableCall;
+use crate::client::Transport;
+use crate::history::{
+    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read, ReadAnswer, Request, Written,
+};
+
+const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
+
+impl Workload {
+    /// Sends a request of the provider or a clerk, which never give up.
+    async fn insist(&self, purpose: Purpose, request: Request, way: Transport) -> Result<Outcome, HistoryClosed> {
+        let (session, intended_ns) = (self.provider.session(), self.client.recorder().now_ns());
+        let first_node = usize::try_from(session).unwrap_or_default();
+        self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
+    }
+
+    async fn look_up(&self, request: Request) -> Result<Option<ReadAnswer>, HistoryClosed> {
+        let outcome = self.insist(Purpose::Traffic, request, UNARY).await?;
+        Ok(if let Outcome::Read(Read { answer, .. }) = outcome { Some(answer) } else { None })
+    }
+
+    /// Makes a wrong entry, and returns its position.
+    pub(super) async fn enter_wrongly(&self, wrong: Request) -> Result<Option<Place>, HistoryClosed> {
+        let outcome = self.insist(Purpose::Mistake, wrong, UNARY).await?;
+        Ok(if let Outcome::Written(Written { receipt, .. }) = outcome { Some(receipt.place) } else { None })
+    }
+
+    /// Corrects an entry, and then repeats that identically and with another reason.
+    pub(super) async fn correct(&self, payment: &PaymentName, entry: Place) -> Result<(), HistoryClosed> {
+        for (purpose, reason) in
+            [(Purpose::Traffic, "mistyped"), (Purpose::Duplicate, "mistyped"), (Purpose::Conflict, "other")]
+        {
+            self.insist(purpose, Request::CorrectEntry { payment: payment.clone(), entry, reason: reason.into() }, UNARY)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns money at the gateway, and reports that.
+    pub(super) async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
+        let Reversal { reference, kind, amount_idr, stated, way, is_repeated } = reversal.clone();
+        self.book(charge, amount_idr, ProviderStep::Returned { reference: reference.clone(), kind })?;
+        self.provider.statement.note_reversal(charge, reversal);
+        let request = Request::ReversePayment { payment: charge.payment.clone(), reference, kind, amount: stated };
+        self.insist(Purpose::Traffic, request.clone(), way).await?;
+        if is_repeated {
+            self.insist(Purpose::Duplicate, request, way).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Plays the part of an incident that comes before the buyer's payment.
+pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
+    let (charge, order) = (&buyer.payments[0], buyer.order);
+    let price_idr = charge.amount_idr - charge.fee_idr;
+    let (payment, amount_idr, document) = match incident {
+        Incident::SellerFault => return Ok(()),
+        Incident::Reversed { .. } => {
+            market.provider.keep_from_clerk(&charge.payment);
+            return Ok(());
+        }
+        // One zero too many.
+        Incident::WrongAmount => (charge.payment.clone(), price_idr * 10, None),
+        Incident::WrongOrder { document } => {
+            (PaymentName { gateway: "manual".into(), payment_id: format!("m-{}", buyer.number).into() }, price_idr, *document)
+        }
+    };
+    market.provider.keep_from_clerk(&payment);
+    let wrong = Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
+    let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
+    if let Some(document) = document {
+        market.insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY).await?;
+    }
+    market.correct(&payment, entry).await
+}
+
+/// Plays the rest of an incident, once the buyer has paid and used the stamps.
+pub(super) async fn after_use(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
+    let (charge, order, consistency) = (&buyer.payments[0], buyer.order, Consistency::Linearizable);
+    let get_payment = || market.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency });
+    match incident {
+        Incident::Reversed { after_payout, reversals, then } => {
+            if *after_payout
+                && let Some(ReadAnswer::Payment(payment)) = get_payment().await?
+                && let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none())
+            {
+                let reference = reference_of(&refund);
+                pay_out(market, &refund, &reference)?;
+                let settle = Request::SettleRefund { payment: refund.payment, amount_idr: refund.amount_idr, reference };
+                market.insist(Purpose::Traffic, settle, UNARY).await?;
+            }
+            for reversal in reversals {
+                market.reverse(charge, reversal).await?;
+            }
+            if let Some(void) = then {
+                market.insist(Purpose::Traffic, void.clone(), UNARY).await?;
+            }
+        }
+        Incident::SellerFault => {
+            for purpose in [Purpose::Traffic, Purpose::Duplicate] {
+                market.insist(purpose, Request::VoidForSellerFault { order }, UNARY).await?;
+            }
+        }
+        Incident::WrongAmount | Incident::WrongOrder { .. } => {}
+    }
+    get_payment().await?;
+    // Stamps are used from the first, and revoked from the last.
+    let Some(ReadAnswer::Order(seen)) = market.look_up(Request::GetOrder { order, consistency }).await? else { return Ok(()) };
+    let Some(serials) = seen.serials else { return Ok(()) };
+    for offset in [0, serials.quantity.saturating_sub(1)] {
+        let code = market.codes.code(serials.series, serials.first_number + u64::from(offset)).into();
+        market.look_up(Request::VerifySerial { code, consistency, document: None }).await?;
+    }
+    Ok(())
+}

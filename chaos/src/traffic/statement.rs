@@ -1,0 +1,73 @@
+//! The provider's statement of its Midtrans charges, in the form of a dashboard export.
+
+use std::io::{self, Write};
+use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
+
+use super::charge::Charge;
+use super::incidents::Reversal;
+use crate::client::Gateway;
+use crate::history::{PaymentId, Request, ReversalKind};
+use crate::util::hash::Table;
+
+/// Midtrans shows times in Western Indonesian Time, without an offset.
+const WIB_OFFSET: Duration = Duration::from_secs(7 * 60 * 60);
+
+struct Row {
+    charged_at: SystemTime,
+    amount_idr: i64,
+    returned_idr: i64,
+    /// Of the latest reversal.
+    kind: Option<ReversalKind>,
+}
+
+/// By default it keeps nothing, because most scenarios have millions of charges and no use for it.
+#[derive(Default)]
+pub(crate) struct Statement {
+    is_kept: bool,
+    rows: Mutex<Table<PaymentId, Row>>,
+    /// The notifications that were lost.
+    lost: Mutex<Vec<Request>>,
+}
+
+impl Statement {
+    pub(super) fn new(is_kept: bool) -> Self {
+        Self { is_kept, ..Self::default() }
+    }
+
+    pub(super) fn note_charge(&self, charge: &Charge) {
+        if self.is_kept && charge.is_of(Gateway::Midtrans) {
+            let row = Row { charged_at: SystemTime::now(), amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
+            self.rows.lock().insert(charge.payment.payment_id.clone(), row);
+        }
+    }
+
+    pub(super) fn note_reversal(&self, charge: &Charge, reversal: &Reversal) {
+        if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
+            (row.returned_idr, row.kind) = (row.returned_idr + reversal.amount_idr, Some(reversal.kind));
+        }
+    }
+
+    pub(super) fn note_loss(&self, charge: &Charge) {
+        self.lost.lock().push(charge.notice());
+    }
+
+    /// The requests that reconciliation may send: the same as the lost notifications would have.
+    pub(crate) fn lost_notices(&self) -> Vec<Request> {
+        self.lost.lock().clone()
+    }
+
+    /// Writes one row for each charge. Like Midtrans, it shows a reversal as the charge's status.
+    pub(crate) fn write(&self, mut out: impl Write) -> io::Result<()> {
+        writeln!(out, "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction ID")?;
+        for (id, Row { charged_at, amount_idr, returned_idr, kind }) in self.rows.lock().iter() {
+            let time =
+                humantime::format_rfc3339_seconds(*charged_at + WIB_OFFSET).to_string().replace('T', " ").replace('Z', "");
+            let part = if (1..*amount_idr).contains(returned_idr) { "partial_" } else { "" };
+            let status = kind.map_or("settlement", ReversalKind::name);
+            writeln!(out, "{time},{id},Bank Transfer,Payment,{amount_idr},{part}{status},of-{id}")?;
+        }
+        out.flush()
+    }
+}
