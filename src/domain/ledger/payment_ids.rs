@@ -1,0 +1,63 @@
+//! Look-up of a payment by any of its ids.
+//!
+//! A payment has the name under which it was recorded, and aliases. Xendit also spells each id in
+//! two ways: its notifications put a prefix before a UUID, and its reports leave the prefix out.
+//! These rules decide log entries from feature level 1 on, so a change needs a new level.
+
+use std::iter::once;
+
+use super::LedgerView;
+use crate::domain::names::{OrderId, PaymentId, PaymentName};
+use crate::domain::payment::Payment;
+
+/// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
+const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
+const UUID_CHARS: usize = 36;
+
+/// Splits one of Xendit's ids into its prefix, which may be empty, and its UUID.
+fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)> {
+    let id = Some(id.as_str()).filter(|_| of.gateway.as_str() == "xendit")?;
+    let (prefix, uuid) = id.split_at(id.len().checked_sub(UUID_CHARS)?);
+    let letters = prefix.strip_suffix(['_', '-']);
+    let is_prefix =
+        letters.is_some_and(|letters| (1..=5).contains(&letters.len()) && letters.bytes().all(|b| b.is_ascii_lowercase()));
+    OrderId::parse(uuid).ok().filter(|_| is_prefix || prefix.is_empty())?;
+    Some((prefix, PaymentId::new(uuid).ok()?))
+}
+
+/// Returns the UUID of an id of `name` that a look-up of that UUID would not find.
+#[must_use]
+pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
+    split(name, id).filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix)).map(|(_, uuid)| uuid)
+}
+
+/// Returns the other ways in which the gateway writes the id of `name`.
+fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
+    let prefixed =
+        |prefix| PaymentId::new(&format!("{prefix}{}", name.payment_id)).expect("a UUID with a short prefix is valid");
+    match split(name, &name.payment_id) {
+        Some(("", _)) => XENDIT_PREFIXES.map(|prefix| name.with_id(prefixed(prefix))).into(),
+        Some((_, uuid)) => vec![name.with_id(uuid)],
+        None => Vec::new(),
+    }
+}
+
+/// Returns the payment that was recorded under `name`, in any spelling.
+///
+/// # Errors
+/// The view could not be read.
+pub fn recorded_as<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
+    once(name).chain(&other_spellings(name)).find_map(|name| view.payment(name).transpose()).transpose()
+}
+
+/// Returns the payment that has `name` as its name or as an alias, in any spelling.
+///
+/// # Errors
+/// The view could not be read.
+pub fn find<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
+    if let Some(payment) = recorded_as(view, name)? {
+        return Ok(Some(payment));
+    }
+    let aliased = once(name).chain(&other_spellings(name)).find_map(|name| view.alias(name).transpose()).transpose()?;
+    aliased.map_or(Ok(None), |id| view.payment(&name.with_id(id)))
+}
