@@ -21,7 +21,7 @@ impl Ledger {
         if !is_settlement && payment.recorded != entry {
             return refused(place, "ENTRY_UNKNOWN", vec![]);
         }
-        if !payment.reversals.is_empty() {
+        if payment.reversals.iter().any(|reversal| reversal.place >= entry) {
             return refused(place, "PAYMENT_REVERSED", vec![]);
         }
         if !is_settlement && settled.is_some() {

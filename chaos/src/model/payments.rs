@@ -4,25 +4,30 @@ use super::ledger::{Ledger, Payment, Series};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{OrderId, OrderState, PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason, Text};
 
-/// At Xendit, a UUID with and without one of these is one id.
+/// At Xendit, a UUID with and without a prefix is one id. With any prefix but these, the bare UUID
+/// becomes an alias.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
+const PREFIX_LETTERS_MAX: usize = 5;
 const UUID_CHARS: usize = 36;
 
 fn with_id(name: &PaymentName, payment_id: PaymentId) -> PaymentName {
     PaymentName { gateway: name.gateway.clone(), payment_id }
 }
 
+/// Splits an id at Xendit into its prefix, which may be empty, and its UUID.
+fn split<'a>(gateway: &str, id: &'a str) -> Option<(&'a str, &'a str)> {
+    let (prefix, uuid) = id.split_at_checked(id.len().checked_sub(UUID_CHARS)?).filter(|_| gateway == "xendit")?;
+    let is_word = |word: &str| (1..=PREFIX_LETTERS_MAX).contains(&word.len()) && word.bytes().all(|b| b.is_ascii_lowercase());
+    let is_prefix = prefix.is_empty() || prefix.strip_suffix(['_', '-']).is_some_and(is_word);
+    (is_prefix && uuid::Uuid::try_parse(uuid).is_ok()).then_some((prefix, uuid))
+}
+
 /// The other ways in which the gateway writes this id.
 fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
-    let is_uuid = |text: &&str| text.len() == UUID_CHARS && uuid::Uuid::try_parse(text).is_ok();
-    let id = &*name.payment_id;
-    if name.gateway != "xendit" || id.len() < UUID_CHARS {
-        Vec::new()
-    } else if is_uuid(&id) {
-        XENDIT_PREFIXES.iter().map(|prefix| with_id(name, format!("{prefix}{id}").into())).collect()
-    } else {
-        let bare = XENDIT_PREFIXES.iter().filter_map(|prefix| id.strip_prefix(prefix)).filter(is_uuid);
-        bare.map(|id| with_id(name, id.into())).collect()
+    match split(&name.gateway, &name.payment_id) {
+        None => Vec::new(),
+        Some(("", uuid)) => XENDIT_PREFIXES.iter().map(|prefix| with_id(name, format!("{prefix}{uuid}").into())).collect(),
+        Some((_, uuid)) => vec![with_id(name, uuid.into())],
     }
 }
 
@@ -84,8 +89,8 @@ impl Ledger {
                 refused(place, "PAYMENT_ID_REUSED", differs)
             };
         }
-        let outcome = self.payment_outcome(id, amount_idr, details.fee_idr);
-        let mut fee_idr = details.fee_idr;
+        let (fee_idr, price_idr) = (details.fee_idr, amount_idr - details.fee_idr);
+        let outcome = self.payment_outcome(id, price_idr);
         self.totals.received_idr += amount_idr;
         let serials = if let Some(reason) = RefundReason::of(outcome) {
             self.totals.payments_refund_due += 1;
@@ -93,9 +98,6 @@ impl Ledger {
             None
         } else {
             self.issue(place, id, name.clone());
-            let price_idr = self.orders[&id].amount_idr;
-            // A stated fee counts as 0 if the amount itself is the price.
-            fee_idr = amount_idr - price_idr;
             self.totals.payments_applied += 1;
             self.totals.issued_value_idr += price_idr;
             self.totals.fees_idr += fee_idr;
@@ -105,16 +107,19 @@ impl Ledger {
         let payment =
             Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr: 0 };
         self.payments.insert(name.clone(), payment);
-        details.exclusive_id.iter().chain(&details.other_ids).for_each(|id| self.add_alias(name, id));
+        let further = || details.exclusive_id.iter().chain(&details.other_ids);
+        let implied = [&name.payment_id].into_iter().chain(further()).filter_map(|id| split(&name.gateway, id));
+        let implied = implied.filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix));
+        further().cloned().chain(implied.map(|(_, uuid)| uuid.into())).for_each(|id| self.add_alias(name, id));
         executed(place, Answer::Recorded { outcome, serials })
     }
 
     /// Does nothing if `id` already names a payment.
-    fn add_alias(&mut self, name: &PaymentName, id: &PaymentId) {
+    fn add_alias(&mut self, name: &PaymentName, id: PaymentId) {
         let alias = with_id(name, id.clone());
         if self.find_payment(&alias).is_none() {
             self.aliases.insert(alias, name.clone());
-            self.payments[name].aliases.push(id.clone());
+            self.payments[name].aliases.push(id);
         }
     }
 
@@ -126,7 +131,7 @@ impl Ledger {
         }
     }
 
-    fn payment_outcome(&self, id: OrderId, amount_idr: i64, fee_idr: i64) -> PaymentOutcome {
+    fn payment_outcome(&self, id: OrderId, price_idr: i64) -> PaymentOutcome {
         let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
         let too_few = |stock: fn(&Series) -> u64| {
             self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
@@ -135,7 +140,7 @@ impl Ledger {
             OrderState::Cancelled => PaymentOutcome::OrderCancelled,
             OrderState::Voided => PaymentOutcome::OrderVoided,
             OrderState::Issued => PaymentOutcome::AlreadyPaid,
-            _ if ![amount_idr, amount_idr - fee_idr].contains(&order.amount_idr) => PaymentOutcome::WrongAmount,
+            _ if order.amount_idr != price_idr => PaymentOutcome::WrongAmount,
             OrderState::Expired if too_few(Series::free) => PaymentOutcome::NoStock,
             // Only a gap can take stamps that are reserved.
             OrderState::AwaitingPayment if too_few(Series::remaining) => PaymentOutcome::NoStock,

@@ -52,15 +52,20 @@ impl Ledger {
                 refused(place, "REVERSAL_REUSED", differs)
             };
         }
-        if let Some((there, _)) = payment.running_totals().find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0) {
+        let of_kind = payment.reversals.iter().filter(|earlier| earlier.effect.kind == kind);
+        let of_kind_idr: i64 = of_kind.map(|earlier| earlier.effect.amount_idr).sum();
+        // A bank can take back money that was already refunded, so a first chargeback repeats nothing.
+        let is_first_chargeback = kind == ReversalKind::Chargeback && of_kind_idr == 0;
+        let reached = payment.running_totals().find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
+        if let Some((there, _)) = reached.filter(|_| !is_first_chargeback) {
             return replay(there.place, answer(name, payment, there));
         }
         let earlier_idr = payment.running_totals().last().map_or(0, |(_, total_idr)| total_idr);
         let (amount_idr, left_idr) = (payment.stated_idr(stated, earlier_idr), payment.amount_idr - earlier_idr);
-        if amount_idr > left_idr {
+        if amount_idr <= 0 || of_kind_idr + amount_idr > payment.amount_idr {
             return refused(place, "REVERSAL_TOO_LARGE", vec![]);
         }
-        if amount_idr < left_idr && payment.reversals.len() >= PARTIAL_REVERSALS_MAX {
+        if payment.reversals.len() >= PARTIAL_REVERSALS_MAX && !(1..=amount_idr).contains(&left_idr) {
             return refused(place, "REVERSALS_FULL", vec![]);
         }
         let name = name.clone();

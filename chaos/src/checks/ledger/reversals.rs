@@ -21,7 +21,7 @@ pub(super) fn given_idr(records: &ScanRecords, payment: &PaymentSeen) -> i64 {
 pub(super) fn money_is_given_once(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
         let of_stamps = issued_by(records, payment).and_then(|order| stamps_fault(payment, order));
-        let of_refund = || refund_fault(payment, records.refunds.get(&payment.payment)?);
+        let of_refund = || refund_fault(records, payment);
         if let Some(fault) = of_stamps.or_else(of_refund).or_else(|| loss_fault(records, payment)) {
             finding.violated(&[], None, || format!("node {node}: payment {}: {fault}", payment.payment.payment_id));
         }
@@ -48,8 +48,11 @@ fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
 }
 
 /// Money that goes back while a refund is due pays that refund, so that it is not owed twice.
-fn refund_fault(payment: &PaymentSeen, refund: &RefundSeen) -> Option<String> {
-    let is_while_due = |place| place > refund.due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
+fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {
+    let refund = records.refunds.get(&payment.payment)?;
+    // Not the refund's own position, which the correction of a settlement moves.
+    let due = issued_by(records, payment).map_or(Some(payment.recorded), |order| order.settled)?;
+    let is_while_due = |place| place > due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
     let while_due = payment.reversals.iter().filter(|reversal| is_while_due(reversal.place));
     let returned_idr = while_due.map(|reversal| reversal.effect.amount_idr).fold(0, i64::wrapping_add);
     (returned_idr != refund.returned_idr)

@@ -63,9 +63,10 @@ fn run(requests: &[Request]) -> (LedgerTotals, String) {
 fn money_goes_to_the_refund_then_stamps_then_held_money_then_the_fee() {
     let paid = || pay(34_000, 4_000);
     // Thousands of rupiah: issued, fees, held, due, refunded, reversed, lost.
-    let rows: [(&[Request], [i64; 7]); 16] = [
+    let rows: [(&[Request], [i64; 7]); 17] = [
         (&[paid()], [30, 4, 0, 0, 0, 0, 0]),
-        (&[pay(30_000, 4_000)], [30, 0, 0, 0, 0, 0, 0]),
+        (&[pay(30_000, 4_000)], [0, 0, 0, 30, 0, 0, 0]),
+        (&[paid(), back("a", Refund, Rest), back("b", Chargeback, Part(34_000))], [0, 0, 0, 0, 0, 68, 34]),
         (&[paid(), back("a", Chargeback, Rest)], [0, 0, 0, 0, 0, 34, 0]),
         (&[paid(), back("a", Refund, Part(13_000))], [20, 1, 0, 0, 0, 13, 0]),
         (&[paid(), back("a", Refund, Part(6_000))], [30, 0, 0, 0, 0, 6, 2]),
@@ -95,14 +96,16 @@ fn repeats_and_refusals_follow_the_protocol() {
     let linked =
         |id, other: &str| pay_as(id, 30_000, PaymentDetails { other_ids: vec![other.into()], ..PaymentDetails::default() });
     let uuid = "0195a3c2-7b1e-7c3d-9f00-5a6b7c8d9e0f";
-    let rows: [(&[Request], &str); 19] = [
+    let rows: [(&[Request], &str); 21] = [
         (&[paid(), pay(30_000, 0)], "repeats 0"),
         (&[paid(), pay(34_000, 0)], "repeats 0"),
         (&[paid(), pay(34_000, 3_000)], "PAYMENT_ID_REUSED"),
         (&[linked("q", "p"), pay(30_000, 0)], "repeats 0"),
         (&[paid(), linked("q", "p")], "repeats 0"),
         (&[linked(uuid, "a"), linked(&format!("ewc_{uuid}"), "b")], "repeats 0"),
+        (&[linked(&format!("new_{uuid}"), "a"), linked(uuid, "b")], "repeats 0"),
         (&[part()], "PAYMENT_UNKNOWN"),
+        (&[paid(), back("a", Refund, Rest), back("b", Chargeback, Rest)], "REVERSAL_TOO_LARGE"),
         (&[paid(), part(), back("a", Refund, Total(10_000))], "repeats 1"),
         (&[paid(), part(), back("b", Refund, Total(9_000))], "repeats 1"),
         (&[paid(), part(), back("a", Chargeback, Part(10_000))], "REVERSAL_REUSED"),
