@@ -250,11 +250,10 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             series: series_code(&place.series_code)?,
             quantity: place.quantity,
         },
-        Command::RecordPayment(record) => Request::RecordPayment {
-            payment: PaymentName { gateway: record.gateway.into(), payment_id: record.payment_id.into() },
-            order: order_id(&record.order_id)?,
-            amount_idr: record.amount_idr,
-        },
+        Command::RecordPayment(record) => wire::record_payment(&record)?,
+        Command::ReversePayment(reverse) => wire::reverse_payment(&reverse)?,
+        Command::CorrectEntry(correct) => wire::correct_entry(&correct)?,
+        Command::VoidForSellerFault(void) => Request::VoidForSellerFault { order: order_id(&void.order_id)? },
         Command::CancelOrder(cancel) => Request::CancelOrder { order: order_id(&cancel.order_id)? },
         Command::VoidOrder(void) => Request::VoidOrder { order: order_id(&void.order_id)? },
         Command::StampDocument(stamp) => {
