@@ -15,7 +15,7 @@ const HISTORIES: u64 = 400;
 const COMMANDS: u64 = 60;
 
 /// Looks at the ledger, so that most settlements and corrections name what is there.
-fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
+pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     let order = rng.random_range(1..=3);
     let id = format!("p{}", order + 3 * rng.random_range(0..2));
     let amount = Rupiah::from_idr(*[141, 4_000, 10_000, 15_000].choose(rng).unwrap());

@@ -7,6 +7,7 @@ mod audit;
 mod crash;
 mod data_dir;
 mod digest;
+mod drills;
 mod golden;
 mod ledger;
 mod ledger_recovery;

@@ -124,7 +124,7 @@ fn of_cluster(index: u64, proposed_at_ms: u64) -> CommittedEntry {
     CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
 }
 
-fn random_command(dice: &mut Dice) -> Command {
+pub(crate) fn random_command(dice: &mut Dice) -> Command {
     let order = dice.below(120);
     let right = u64::from(quantity_of(order)) * 10_000;
     match dice.below(15) {

@@ -7,6 +7,7 @@
 mod admission;
 mod after_issue;
 mod bad_input;
+mod drill_ledger;
 mod gateway_money;
 mod gateway_status;
 mod gateway_suffixes;

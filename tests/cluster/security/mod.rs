@@ -133,6 +133,11 @@ fn dialer(folder: &str) -> Dialer {
 /// Calls each path with a message that cannot be decoded, so that no call has an effect. Returns
 /// each denial, or why there is no connection.
 fn denials(dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<Status>>, String> {
+    denials_in(None, dialer, address, paths)
+}
+
+/// Like [`denials`], for the ledger of a drill.
+fn denials_in(drill: Option<u64>, dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<Status>>, String> {
     let calls = async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer.clone())).await;
@@ -140,7 +145,8 @@ fn denials(dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<
         let mut denials = Vec::new();
         for path in paths {
             let body = tonic::body::Body::new(Full::new(bytes::Bytes::from_static(&[0, 0, 0, 0, 1, 0xff])));
-            let request = hyper::Request::post(*path).header("content-type", "application/grpc").body(body).unwrap();
+            let mut request = hyper::Request::post(*path).header("content-type", "application/grpc").body(body).unwrap();
+            request.headers_mut().extend(drill.map(|id| ("stampede-drill".parse().unwrap(), id.into())).into_iter().collect::<hyper::HeaderMap>());
             std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
             let response = channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
             let status = Status::from_header_map(response.headers());

@@ -9,7 +9,7 @@ use stampede::domain::Role;
 use stampede::transport::security::table::TABLE;
 use tonic::Code;
 
-use super::{assert_ok, assert_refused, denials, dialer, last_index, repository_file, run_as, secure};
+use super::{assert_ok, assert_refused, denials_in, dialer, last_index, repository_file, run_as, secure};
 use crate::harness::{Cluster, XENDIT_TOKEN};
 
 /// Returns the request path of every method in the `.proto` files below `path`.
@@ -51,17 +51,25 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
         (of(&["/stampede.v1."]), of(&["/stampede.admin.", "/stampede.drill."]), of(&["/stampede.raft."]));
     assert_eq!(client.len() + admin.len() + peer.len(), methods.len());
     let ports = [(cluster.client_address(1), client), (cluster.admin_address(1), admin)];
-    let codes = |folder: &str, address: &str, paths: &[&str]| -> Vec<_> {
-        denials(&dialer(folder), address, paths).unwrap().into_iter().map(|denial| denial.map(|status| status.code())).collect()
+    let codes_in = |drill, folder: &str, address: &str, paths: &[&str]| -> Vec<_> {
+        let denials = denials_in(drill, &dialer(folder), address, paths).unwrap();
+        denials.into_iter().map(|denial| denial.map(|status| status.code())).collect()
+    };
+    let codes = |folder: &str, address: &str, paths: &[&str]| codes_in(None, folder, address, paths);
+    let lists = |role: Role, path: &str| {
+        let row = manual.lines().find(|line| line.starts_with(&format!("| `{}` |", role.name()))).unwrap();
+        role == Role::Admin || row.split('|').nth(2).unwrap().contains(&format!("`{}`", path.rsplit('/').next().unwrap()))
     };
     for role in Role::ALL {
         let folder = ca.client(role.name(), "any");
-        let row = manual.lines().find(|line| line.starts_with(&format!("| `{}` |", role.name()))).unwrap();
-        let allowed = row.split('|').nth(2).unwrap();
         for (address, paths) in &ports {
             for (path, code) in paths.iter().zip(codes(&folder, address, paths)) {
-                let is_allowed = role == Role::Admin || allowed.contains(&format!("`{}`", path.rsplit('/').next().unwrap()));
+                let is_allowed = role != Role::Drill && lists(role, path);
                 assert_eq!(code, (!is_allowed).then_some(Code::PermissionDenied), "{role:?} {path}");
+            }
+            for (path, code) in paths.iter().zip(codes_in(Some(7), &folder, address, paths)) {
+                let is_allowed = matches!(role, Role::Drill | Role::Admin) && lists(Role::Drill, path);
+                assert_eq!(code, (!is_allowed).then_some(Code::PermissionDenied), "{role:?} {path} in a drill");
             }
             assert_eq!(codes(&folder, address, &["/stampede.v1.IssuanceService/Unlisted"]), [Some(Code::PermissionDenied)]);
         }

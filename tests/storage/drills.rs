@@ -1,0 +1,81 @@
+//! Drill ledgers on disk, beside the real one.
+
+use std::ops::ControlFlow;
+
+use stampede::domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
+use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger};
+
+use crate::support::{Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position, random_command};
+
+/// The ids at both ends of the key range, and two neighbours.
+fn drills() -> [DrillId; 3] {
+    [1, 2, u64::MAX].map(|id| DrillId::new(id).unwrap())
+}
+
+fn contents(ledger: &RocksLedger) -> MemoryLedger {
+    let mut all = Vec::new();
+    for drill in drills().map(Some).into_iter().chain([None]) {
+        let scan = ledger.scan().of_ledger(drill);
+        let mut keep = |record: Change| all.push(drill.into_iter().fold(record, Change::in_drill));
+        keep(Change::Totals(scan.totals().unwrap()));
+        scan.visit(|record| {
+            keep(record);
+            ControlFlow::Continue(())
+        })
+        .unwrap();
+    }
+    all.into_iter().collect()
+}
+
+/// Entries 0 to 4, which open the same series in every ledger.
+fn opening() -> Vec<CommittedEntry> {
+    let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
+    let open = drills().into_iter().flat_map(|drill| [0, 1].map(|series| open_series(series).in_drill(Some(drill))));
+    let mut all = entries(0, 3);
+    all.extend([CommittedEntry { position: position(3), body: EntryBody::Commands(raise) }, entry(4, 1, open.collect())]);
+    all
+}
+
+#[tokio::test]
+async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut ledger, mut twin, mut dice) = (open_ledger(dir.path()).unwrap(), Twin::default(), Dice::new(3));
+    let mut group = opening();
+    for log_index in 5..=400 {
+        let mut command = || random_command(&mut dice).in_drill(drills().get(dice.below(4) as usize).copied());
+        group.push(entry(log_index, 1_000_000 + log_index * 60, (0..10).map(|_| command()).collect()));
+        if log_index % 4 > 0 {
+            continue;
+        }
+        let expected = twin.apply(&group);
+        assert_eq!(ledger.apply(std::mem::take(&mut group)).await.unwrap(), expected, "up to entry {log_index}");
+        if log_index % 100 == 0 {
+            drop(ledger);
+            ledger = open_ledger(dir.path()).unwrap();
+            assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()));
+            assert_sound(&ledger);
+        }
+    }
+    for (drill, expected) in twin.ledger.all_drills() {
+        let view = ledger.view().of_ledger(Some(drill));
+        assert!(view.totals().unwrap().orders_issued > 5, "{:?}", view.totals());
+        assert_eq!(view.refunds_due(None, 999).ok(), expected.refunds_due(None, 999).ok());
+        assert_eq!(view.expiring(LedgerTime(u64::MAX), 999).ok(), expected.expiring(LedgerTime(u64::MAX), 999).ok());
+    }
+}
+
+#[tokio::test]
+async fn only_drills_with_overdue_orders_are_named_for_expiry() {
+    let dir = tempfile::tempdir().unwrap();
+    let (ledger, [first, _, last]) = (open_ledger(dir.path()).unwrap(), drills());
+    let place = |drill, order| place_order(order).in_drill(Some(drill));
+    let mut all = opening();
+    all.extend([entry(5, 1_000_000, vec![place(last, 1), place(last, 2)]), entry(6, 9_000_000, vec![place(first, 1)])]);
+    ledger.apply(all).await.unwrap();
+    assert_eq!(ledger.drills_with_expired(LedgerTime(1_000_000)).await.unwrap(), []);
+    assert_eq!(ledger.drills_with_expired(LedgerTime(9_000_000)).await.unwrap(), [last]);
+    assert!(!ledger.has_expired(LedgerTime(99_000_000)).await.unwrap());
+    let expire = stampede::domain::Command::ExpireOrders { limit: 9 }.in_drill(Some(last));
+    ledger.apply(vec![entry(7, 9_000_000, vec![expire])]).await.unwrap();
+    assert_eq!(ledger.drills_with_expired(LedgerTime(99_000_000)).await.unwrap(), [first]);
+}
