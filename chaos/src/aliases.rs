@@ -230,6 +230,19 @@ pub(crate) mod client {
 pub(crate) mod cluster {
     pub use crate::cluster::NodeUnavailable as NotThere;
     pub use crate::host::watchdog;
+
+    pub type AdminClient = crate::proto::admin::admin_service_client::AdminServiceClient<tonic::transport::Channel>;
+
+    impl crate::cluster::Node {
+        #[doc(hidden)]
+        #[deprecated(note = "use `admin_api`: this client sends neither the drill's id nor an API key")]
+        #[must_use]
+        pub fn admin(&self) -> AdminClient {
+            let address = self.address();
+            AdminClient::new(crate::client::channel_without_metadata(&address.admin, &address.door))
+                .max_decoding_message_size(crate::limits::MESSAGE_BYTES_MAX)
+        }
+    }
 }
 
 pub(crate) mod faults {

@@ -116,6 +116,14 @@ pub const WEBHOOK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const STREAM_REOPEN_PAUSE: Duration = Duration::from_millis(50);
 /// Timeout for connecting to a node on the same machine.
 pub const CONNECT_DEADLINE: Duration = Duration::from_millis(200);
+/// Timeout for connecting to an external node, which allows for one lost packet.
+pub const EXTERNAL_CONNECT_DEADLINE: Duration = Duration::from_secs(2);
+/// Timeout for resolving a node's name. It equals the system resolver's default.
+pub const RESOLVE_DEADLINE: Duration = Duration::from_secs(5);
+/// A connection to an external node is pinged after this long without a response, and is replaced
+/// if the ping times out.
+pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
+pub const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The protocol's limit on printed codes in one batch response. An issue beyond it is returned
 /// without codes.
 pub const RESPONSE_CODES_MAX: u32 = 20_000;
@@ -303,6 +311,20 @@ pub const CONCURRENT_SCRAPES_MAX: usize = 8;
 pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
 /// Delay after a failure to accept a scraper's connection.
 pub const SCRAPE_ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Pause before a call that prepares or concludes a live drill is sent again.
+pub const LIVE_RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// The most recent drills of a cluster, from which a live drill picks some to retry: more than a
+/// year of weekly drills.
+pub const EARLIER_RUNS_LISTED_MAX: usize = 64;
+/// Payments of an earlier drill that are retried, each with its order.
+pub const EARLIER_PAYMENTS_MAX: usize = 50;
+/// Orders with which a scenario can fill the ledger.
+pub const PREFILL_ORDERS_MAX: u32 = 10_000_000;
+/// Concurrent buyers of the prefill, as in the capacity probe.
+pub const PREFILL_BUYERS: usize = 200;
+/// Interval at which a prefilled order and its payment are sent again.
+pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Time from the end of the old cluster until the new one may start. The checker tells their
 /// responses apart by time, so all responses of the old one must have been recorded by then.

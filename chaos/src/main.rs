@@ -115,7 +115,8 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
 
 fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     let loaded = Scenario::load(&arguments.scenario);
-    let (scenario, text) = match if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded } {
+    let (mut scenario, text) = match if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded }
+    {
         Ok(loaded) => loaded,
         Err(error) => return Ok(usage(&error)),
     };
@@ -126,6 +127,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     let tool = std::env::current_exe()?;
     let (nodes, named) = match (cluster, arguments.cluster) {
         (Some(file), Some(path)) => {
+            scenario = file.resized(scenario);
             if let Err(error) = file.serves(&scenario) {
                 say!("this cluster cannot run the scenario: {error:#}");
                 return Ok(Exit::Inconclusive);
@@ -170,7 +172,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
 
 /// Loads the commands that the user authorised by passing a cluster file.
 fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCommands> {
-    Ok(cluster.map(ClusterFile::load).transpose()?.map(|file| file.confirmed()).unwrap_or_default())
+    Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {

@@ -171,6 +171,17 @@ invariants! {
     "Every charge whose notification was lost has stamps or a refund in the final scans. \
      `stampede reconcile --apply` leaves no difference, and a second run writes nothing. If it \
      recovered no payment, the run is inconclusive.";
+
+    RealLedger, "V26", "the real ledger's totals move only as they may, and not by the drill",
+    "In a live drill, the real ledger's totals balance in every status sample, and are equal on all \
+     nodes at the same index. Its counts never fall, and received and refunded money fall only with \
+     a correction. No count grows by more than the log has commands of other ledgers, and without \
+     such a command no total changes.";
+
+    EarlierRuns, "V27", "a request of an earlier drill gets its first answer again",
+    "In a live drill, the first payments of up to two earlier drills, and their orders, are as \
+     those drills left them. Each of these requests is sent again, and is replayed with its first \
+     result and log position.";
 }
 
 impl Invariant {
@@ -198,12 +209,12 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_v1_to_v24_in_order() {
-        assert_eq!(Invariant::ALL.len(), 25);
+    fn ids_are_numbered_in_order() {
+        assert_eq!(Invariant::ALL.len(), 27);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V25", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V28", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]

@@ -22,6 +22,7 @@
 //! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
 //! | [`liveness`] | recovery, overload, resource use | V14, V15, V22, V23 |
 //! | [`coverage`] | whether the faults took effect | V20 |
+//! | [`live`] | the real ledger and earlier drills of a live cluster | V26, V27 |
 
 pub mod case;
 pub mod consistency;
@@ -31,6 +32,7 @@ pub mod failures_2024;
 pub mod finding;
 pub mod invariant;
 pub mod ledger;
+pub mod live;
 pub mod liveness;
 pub mod replay;
 pub mod replication;
@@ -118,6 +120,8 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
     findings.extend(memory_is_bounded(evidence));
     findings.extend(restore);
     findings.extend(reconciliation_completes(evidence, shards.payments_recovered));
+    findings.extend(live::real_totals_move_as_they_may(evidence));
+    findings.extend(live::earlier_requests_are_replayed(evidence));
     findings
 }
 

@@ -202,8 +202,8 @@ pub(crate) struct RunArguments {
     /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]
     pub(crate) plain: bool,
-    /// Drill an existing cluster. The file gives its nodes' addresses and the commands that kill,
-    /// pause and partition them.
+    /// Drill an existing cluster, in a test ledger beside its real one. The file gives its nodes'
+    /// addresses, the credentials, and the commands that kill, pause and partition the nodes.
     #[arg(long, conflicts_with_all = ["node_binary", "keep_data"])]
     pub(crate) cluster: Option<PathBuf>,
     /// Serve /metrics on this address during the run, such as 127.0.0.1:9470; stampede_drill_active

@@ -178,7 +178,8 @@ pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
     let v1::VerifySerialResponse { issued_at_ms, stamped_at_ms, voided_at_ms, document_matches, .. } = response;
     let holder = || order_id(&response.order_id);
     let answer = match response.status() {
-        v1::SerialStatus::Forged => Some(ReadAnswer::SerialForged),
+        // The tool asks only the ledger whose key made a code, so TEST disowns it as FORGED does.
+        v1::SerialStatus::Forged | v1::SerialStatus::Test => Some(ReadAnswer::SerialForged),
         v1::SerialStatus::Unknown => Some(ReadAnswer::SerialUnknown),
         v1::SerialStatus::Gap => Some(ReadAnswer::SerialInGap),
         v1::SerialStatus::Issued => holder().map(|order| ReadAnswer::SerialIssued { order, issued_at_ms }),

@@ -15,6 +15,7 @@
 //! and the `webhook` through which gateways report payments. Calls to the admin port (`operators`)
 //! are unary. [`crate::traffic`] decides which requests to send, and when to retry.
 
+mod channel;
 mod classify;
 mod convert;
 mod failures;
@@ -32,15 +33,16 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use tonic::transport::{Channel, Endpoint};
 
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
-use crate::host::network::{Connector, Dialer, Role};
+use crate::host::network::{Dialer, Role};
 use crate::limits;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;
 use crate::util::task_group::TaskGroup;
 
+pub use channel::Channel;
+pub(crate) use channel::{channel, channel_without_metadata};
 pub use classify::outcome_of_status;
 use failures::FailedCalls;
 pub use notices::ReversedCharge;
@@ -214,14 +216,8 @@ impl NodeClient {
     }
 }
 
-fn issuance_client(address: &str, door: &Dialer) -> IssuanceServiceClient<Channel> {
+pub(crate) fn issuance_client(address: &str, door: &Dialer) -> IssuanceServiceClient<Channel> {
     IssuanceServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
-}
-
-/// A channel that connects when it is first used, and again after a break.
-pub(crate) fn channel(address: &str, door: &Dialer) -> Channel {
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("the tool creates valid addresses");
-    endpoint.connect_with_connector_lazy(Connector(door.clone()))
 }
 
 impl Client {

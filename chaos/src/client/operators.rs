@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use tonic::transport::Channel;
-
-use super::call;
 use super::convert::{self, or_unknown, read, written};
+use super::{Channel, call};
 use crate::history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
 use crate::proto::admin;
 use crate::proto::admin::admin_service_client::AdminServiceClient;

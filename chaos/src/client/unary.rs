@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use tonic::transport::Channel;
-
-use super::{NodeAddress, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
+use super::{Channel, NodeAddress, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
 use crate::proto::admin::admin_service_client::AdminServiceClient;

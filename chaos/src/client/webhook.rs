@@ -60,7 +60,8 @@ impl Gateway {
 /// The webhook client of one node.
 #[derive(Clone)]
 pub(super) struct Webhook {
-    address: String,
+    /// The URL of the routes, up to the gateway's name.
+    routes: String,
     secrets: Arc<GatewaySecrets>,
     http: legacy::Client<Connector, Full<Bytes>>,
 }
@@ -71,9 +72,10 @@ impl Webhook {
         let http = legacy::Client::builder(TokioExecutor::new())
             .retry_canceled_requests(false)
             .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
-            .build(Connector(door.clone()));
+            .build(Connector(door.for_webhooks()));
         let secrets = Arc::clone(secrets);
-        Self { address: address.to_owned(), secrets, http }
+        let ledger = door.drill_id().map(|id| format!("drill/{id}/")).unwrap_or_default();
+        Self { routes: format!("http://{address}/v1/webhooks/{ledger}"), secrets, http }
     }
 
     /// Posts a `RecordPayment` or a `ReversePayment` as the gateway would.
@@ -103,7 +105,7 @@ impl Webhook {
         let token = if is_forged { FORGED_SECRET } else { &self.secrets.xendit_callback_token };
         hyper::Request::builder()
             .method(Method::POST)
-            .uri(format!("http://{}/v1/webhooks/{}", self.address, gateway.name()))
+            .uri(format!("{}{}", self.routes, gateway.name()))
             .header("content-type", "application/json")
             .header("x-callback-token", token)
             .body(Full::new(Bytes::from(body.to_string())))

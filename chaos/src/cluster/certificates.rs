@@ -41,13 +41,13 @@ impl Authority {
     }
 
     fn configs(&self, trusted: &[&Self]) -> anyhow::Result<Configs> {
-        let [portal, clerk, admin] = Role::ALL.map(|role| client_config(&bundle(trusted), &self.client_folder(role)));
+        let [portal, clerk, admin] = Role::ALL.map(|role| client_config(&bundle(trusted), Some(&self.client_folder(role))));
         Ok([portal?, clerk?, admin?])
     }
 
     /// An admin of this CA, which trusts the servers of the `trusted` ones. It is never renewed.
     pub(crate) fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
-        Ok(Identity { role: Role::Admin, configs: watch::channel(self.configs(trusted)?).1 })
+        Ok(Identity::local_admin(watch::channel(self.configs(trusted)?).1))
     }
 }
 
@@ -147,7 +147,7 @@ impl Certificates {
 
     /// The tool as an admin, with its current certificates.
     pub(super) fn identity(&self) -> Identity {
-        Identity { role: Role::Admin, configs: self.configs.subscribe() }
+        Identity::local_admin(self.configs.subscribe())
     }
 
     pub(super) fn admin_folder(&self) -> PathBuf {

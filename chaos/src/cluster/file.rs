@@ -1,4 +1,4 @@
-//! The cluster file, which describes an external cluster: its addresses, its secrets, and the
+//! The cluster file, which describes an external cluster: its addresses, the credentials, and the
 //! commands that kill, pause and partition its nodes. See `docs/drills/external-cluster.md`, and
 //! the examples in `clusters/`.
 //!
@@ -8,14 +8,18 @@
 //! braces.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
+use hyper::header::HeaderValue;
+use hyper::http::uri::Authority;
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
 use serde::Deserialize;
 
 use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::{Dialer, Direction};
+use crate::host::network::{Dialer, Direction, External, Identity, client_config};
 use crate::host::undo::{ConfirmedCommands, UndoCommand};
 use crate::model::serial_code::SerialCodes;
 use crate::scenario::{FaultEffect, FaultKind, Scenario, Share};
@@ -29,7 +33,10 @@ struct RawFile {
     /// The name that `Init` gives the cluster if it is not formed yet.
     #[serde(default = "default_name")]
     name: String,
-    serial_key_file: PathBuf,
+    tls_dir: Option<PathBuf>,
+    api_key_file: Option<PathBuf>,
+    webhook_tls: Option<bool>,
+    serial_key_file: Option<PathBuf>,
     midtrans_keys_file: Option<PathBuf>,
     xendit_tokens_file: Option<PathBuf>,
     nodes: Vec<NodeEntry>,
@@ -48,6 +55,7 @@ struct NodeEntry {
     client: String,
     admin: String,
     webhook: Option<String>,
+    tls_name: Option<String>,
     #[serde(default)]
     variables: BTreeMap<String, String>,
 }
@@ -65,15 +73,14 @@ struct Templates {
 
 type Template = Vec<String>;
 
-/// A parsed cluster file, with placeholders expanded and addresses resolved.
+/// A parsed cluster file, with placeholders expanded and credentials read.
 #[derive(Debug, Clone)]
 pub struct ClusterFile {
-    pub(super) path: PathBuf,
     /// The original text.
     pub(super) text: String,
     pub(super) name: String,
-    pub(super) serial_key: String,
-    /// `None` if the file has no gateway secrets, so that no notification can be signed.
+    /// Only a cluster without drill ledgers needs it, and `gateways` too.
+    pub(super) serial_key: Option<String>,
     pub(super) gateways: Option<GatewaySecrets>,
     pub(super) nodes: Vec<ExternalNode>,
     pub(super) cuts: BTreeMap<Direction, UndoableCommand>,
@@ -88,35 +95,61 @@ pub(super) struct ExternalNode {
 
 impl ClusterFile {
     /// # Errors
-    /// The file cannot be read, or has an unknown key, an unknown variable or an invalid address.
+    /// The file cannot be read, or as [`Self::parse`].
     pub fn load(path: &Path) -> anyhow::Result<Self> {
-        let context = || format!("cluster file {}", path.display());
-        let text = std::fs::read_to_string(path).with_context(context)?;
-        let path = path.canonicalize().with_context(context)?;
-        Self::parse(text, path).with_context(context)
+        let read = || {
+            let (text, path) = (std::fs::read_to_string(path)?, path.canonicalize()?);
+            Self::parse(text, path.parent().unwrap_or(Path::new(".")))
+        };
+        read().with_context(|| format!("cluster file {}", path.display()))
     }
 
-    fn parse(text: String, path: PathBuf) -> anyhow::Result<Self> {
-        let RawFile { name, serial_key_file, midtrans_keys_file, xendit_tokens_file, nodes: entries, commands } =
-            toml::from_str(&text)?;
-        let ids: BTreeSet<u16> = entries.iter().map(|node| node.id).collect();
-        ensure!(ids.len() == entries.len(), "nodes.id: two nodes have the same id");
-        ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
-        let folder = path.parent().unwrap_or(Path::new("."));
+    /// Reads the text of a cluster file. Its relative paths start at `folder`.
+    ///
+    /// # Errors
+    /// It has an unknown key, an unknown variable or an invalid address, or a file that it names
+    /// cannot be read.
+    pub fn parse(text: String, folder: &Path) -> anyhow::Result<Self> {
+        let file: RawFile = toml::from_str(&text)?;
         let secret = |key: &str, file: &Path| first_line(&folder.join(file)).with_context(|| key.to_owned());
-        let gateways = match (midtrans_keys_file, xendit_tokens_file) {
+        let gateways = match (&file.midtrans_keys_file, &file.xendit_tokens_file) {
             (Some(keys), Some(tokens)) => Some(GatewaySecrets {
-                midtrans_server_key: secret("midtrans_keys_file", &keys)?,
-                xendit_callback_token: secret("xendit_tokens_file", &tokens)?,
+                midtrans_server_key: secret("midtrans_keys_file", keys)?,
+                xendit_callback_token: secret("xendit_tokens_file", tokens)?,
             }),
             (None, None) => None,
             _ => bail!("midtrans_keys_file and xendit_tokens_file: give both or neither"),
         };
-        let nodes = entries.iter().map(|node| external_node(node, &commands)).collect::<anyhow::Result<_>>()?;
-        let cuts = cuts(&entries, &commands)?;
-        let serial_key = secret("serial_key_file", &serial_key_file)?;
-        SerialCodes::from_hex(&serial_key).context("serial_key_file")?;
-        Ok(Self { path, text, name, serial_key, gateways, nodes, cuts })
+        let serial_key = file.serial_key_file.as_ref().map(|name| secret("serial_key_file", name)).transpose()?;
+        ensure!(
+            serial_key.as_deref().is_none_or(|key| SerialCodes::from_hex(key).is_some()),
+            "serial_key_file must hold 64 hexadecimal digits"
+        );
+        let credentials = Credentials::read(&file, folder)?;
+        Ok(Self { serial_key, gateways, ..Self::without_secrets(text, file, &credentials)? })
+    }
+
+    fn without_secrets(text: String, file: RawFile, credentials: &Credentials) -> anyhow::Result<Self> {
+        let ids: BTreeSet<u16> = file.nodes.iter().map(|node| node.id).collect();
+        ensure!(ids.len() == file.nodes.len(), "nodes.id: two nodes have the same id");
+        ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
+        let nodes = file.nodes.iter().map(|node| external_node(node, &file.commands, credentials));
+        let (nodes, cuts) = (nodes.collect::<anyhow::Result<_>>()?, cuts(&file.nodes, &file.commands)?);
+        Ok(Self { text, name: file.name, serial_key: None, gateways: None, nodes, cuts })
+    }
+
+    /// The undo commands that the file at `path` authorises. Clean-up needs none of its secrets, so
+    /// they are not read.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is invalid.
+    pub fn load_confirmed(path: &Path) -> anyhow::Result<ConfirmedCommands> {
+        let read = || {
+            let text = std::fs::read_to_string(path)?;
+            let file = toml::from_str(&text)?;
+            Self::without_secrets(text, file, &Credentials::default())
+        };
+        Ok(read().with_context(|| format!("cluster file {}", path.display()))?.confirmed())
     }
 
     /// The undo commands that this file authorises.
@@ -126,20 +159,40 @@ impl ClusterFile {
         of_nodes.chain(self.cuts.values()).map(|(_, recall)| recall.command.clone()).collect()
     }
 
+    /// Gives a scenario for three nodes the size of a larger cluster, if each of its faults hits one
+    /// node or all. Any other scenario is returned unchanged.
+    #[must_use]
+    pub fn resized(&self, mut scenario: Scenario) -> Scenario {
+        let suits_any_size = |kind: FaultKind| {
+            !kind.role().is_empty()
+                || kind == FaultKind::KillAll
+                || matches!(kind.hurt(), FaultEffect::StopsNotices | FaultEffect::SlowsNotices)
+        };
+        if scenario.cluster.nodes == 3 && scenario.faults.kinds().all(suits_any_size) {
+            scenario.cluster.nodes = u16::try_from(self.nodes.len()).unwrap_or(u16::MAX).max(3);
+        }
+        scenario
+    }
+
     /// Checks that `scenario` can run against this cluster.
     ///
     /// # Errors
     /// The number of nodes differs, or the scenario needs an address, secret or fault that the file
     /// does not provide.
     pub fn serves(&self, scenario: &Scenario) -> anyhow::Result<()> {
-        ensure!(!scenario.cluster.tls, "cluster.tls is supported only on nodes that the tool starts itself");
+        ensure!(
+            !scenario.cluster.tls || self.nodes.iter().all(|node| node.address.door.has_tls()),
+            "cluster.tls is supported only on nodes that the tool starts itself, or with tls_dir in the cluster file"
+        );
+        ensure!(!scenario.traffic.reconcile, "traffic.reconcile is supported only on nodes that the tool starts itself");
         let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
         ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
         let share = scenario.traffic.shares.through_webhook;
         if share > Share::default() {
             ensure!(
-                self.gateways.is_some(),
-                "traffic.shares.through_webhook is {share}, but this file lacks midtrans_keys_file and xendit_tokens_file"
+                self.gateways.is_some() || self.serial_key.is_none(),
+                "traffic.shares.through_webhook is {share}, but this file lacks midtrans_keys_file and xendit_tokens_file: \
+                 add them, or remove serial_key_file for a live drill"
             );
             let silent = self.nodes.iter().find(|node| node.address.webhook.is_empty()).map(|node| node.address.node);
             ensure!(
@@ -166,7 +219,59 @@ impl ClusterFile {
     }
 }
 
-fn external_node(node: &NodeEntry, commands: &Templates) -> anyhow::Result<ExternalNode> {
+/// What the tool presents to the nodes.
+#[derive(Default)]
+struct Credentials {
+    tls: Option<Arc<ClientConfig>>,
+    calls: External,
+}
+
+impl Credentials {
+    fn read(file: &RawFile, folder: &Path) -> anyhow::Result<Self> {
+        let tls = file.tls_dir.as_ref().map(|name| read_tls(&folder.join(name)).context("tls_dir")).transpose()?;
+        let key = file.api_key_file.as_ref().map(|name| read_api_key(&folder.join(name)).context("api_key_file"));
+        let calls =
+            External { drill_id: None, authorization: key.transpose()?, has_plain_webhook: file.webhook_tls == Some(false) };
+        if tls.is_none() {
+            ensure!(file.webhook_tls != Some(true), "webhook_tls needs tls_dir");
+            ensure!(file.nodes.iter().all(|node| node.tls_name.is_none()), "nodes.tls_name needs tls_dir");
+            let mut addresses = file.nodes.iter().flat_map(|node| [&node.client, &node.admin]);
+            if let Some(remote) = addresses.find(|address| calls.authorization.is_some() && !is_loopback(address)) {
+                bail!(
+                    "api_key_file: the key would travel to {remote} in plaintext; set tls_dir to a folder with the cluster's ca.crt"
+                );
+            }
+        }
+        Ok(Self { tls, calls })
+    }
+
+    fn dialer(&self, node: &NodeEntry) -> anyhow::Result<Dialer> {
+        let name = node.tls_name.clone().map(ServerName::try_from).transpose();
+        let name = name.with_context(|| format!("nodes.tls_name of node {} must be a DNS name or an IP address", node.id))?;
+        Ok(Dialer::external(self.calls.clone()).with_identity(self.tls.as_ref().map(|tls| Identity::fixed(tls, name))))
+    }
+}
+
+/// With an API key, the folder needs only `ca.crt`.
+fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
+    let file = folder.join("ca.crt");
+    let authorities = std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
+    let has_own = ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
+    client_config(&authorities, has_own.then_some(folder)).with_context(|| folder.display().to_string())
+}
+
+fn read_api_key(file: &Path) -> anyhow::Result<HeaderValue> {
+    let header = HeaderValue::try_from(format!("Bearer {}", first_line(file)?));
+    let mut header = header.with_context(|| format!("{} holds no API key", file.display()))?;
+    header.set_sensitive(true);
+    Ok(header)
+}
+
+fn is_loopback(address: &str) -> bool {
+    address.starts_with("localhost:") || address.parse::<std::net::SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
+}
+
+fn external_node(node: &NodeEntry, commands: &Templates, credentials: &Credentials) -> anyhow::Result<ExternalNode> {
     let id = node.id;
     let values = placeholders("", node);
     let taken = |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
@@ -178,14 +283,14 @@ fn external_node(node: &NodeEntry, commands: &Templates) -> anyhow::Result<Exter
             format!("{what} of node {id}"),
         )
     };
-    let address = |name: &str, address: &str| resolve_ipv4(address).with_context(|| format!("nodes.{name} of node {id}"));
+    let address = |name: &str, address: &str| checked_address(address).with_context(|| format!("nodes.{name} of node {id}"));
     Ok(ExternalNode {
         address: NodeAddress {
             node: id,
             client: address("client", &node.client)?,
             admin: address("admin", &node.admin)?,
             webhook: node.webhook.as_deref().map(|webhook| address("webhook", webhook)).transpose()?.unwrap_or_default(),
-            door: Dialer::default(),
+            door: credentials.dialer(node)?,
         },
         kill: taken(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
         pause: taken(["pause", "resume"], &commands.pause, &commands.resume, "the pause")?,
@@ -256,11 +361,11 @@ fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
     Ok(whole + rest)
 }
 
-/// Resolves to an IPv4 address, because the tool's sockets are IPv4.
-fn resolve_ipv4(address: &str) -> anyhow::Result<String> {
-    let mut addresses = address.to_socket_addrs().with_context(|| format!("{address:?} is not a resolvable host:port"))?;
-    let found = addresses.find(SocketAddr::is_ipv4);
-    Ok(found.with_context(|| format!("{address:?} has no IPv4 address"))?.to_string())
+/// Checks only the form. A name is resolved at each connect.
+fn checked_address(address: &str) -> anyhow::Result<String> {
+    let is_valid = |parsed: Authority| parsed.port_u16().is_some() && !parsed.host().is_empty() && !address.contains('@');
+    ensure!(address.parse().is_ok_and(is_valid), "{address:?} is not of the form host:port");
+    Ok(address.to_owned())
 }
 
 fn first_line(file: &Path) -> anyhow::Result<String> {
@@ -279,8 +384,14 @@ mod tests {
         ("kubectl", include_str!("../../clusters/kubectl.toml")),
     ];
 
-    /// Loads `text` from a folder that has the secret files which the examples name.
+    /// The keys for a cluster without drill ledgers.
+    const SECRETS: &str =
+        "serial_key_file = 'serial.key'\nmidtrans_keys_file = 'midtrans.keys'\nxendit_tokens_file = 'xendit.tokens'\n";
+
+    /// Loads `text` from a folder that has the files of [`SECRETS`]. The examples' certificates are
+    /// left out, because only the product makes any.
     fn read(text: &str) -> anyhow::Result<ClusterFile> {
+        let text = text.replace("tls_dir = \"certs/drill-weekly\"", "");
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("serial.key"), format!("# of a test cluster\n{}\n", "07".repeat(32))).unwrap();
         for name in ["midtrans.keys", "xendit.tokens"] {
@@ -292,7 +403,7 @@ mod tests {
     }
 
     fn with(from: &str, to: &str) -> String {
-        let text = EXAMPLES[0].1;
+        let text = format!("{SECRETS}{}", EXAMPLES[0].1);
         assert!(text.contains(from), "the example has no {from}");
         text.replacen(from, to, 1)
     }
@@ -343,11 +454,37 @@ mod tests {
             (with(of_cut, "{host}"), "commands.cut, for the cut from node 1 to node 2: {host} is unknown"),
             (with("midtrans_keys_file", "# midtrans_keys_file"), "midtrans_keys_file and xendit_tokens_file"),
             (with("serial.key", "no.key"), "serial_key_file: reading"),
-            (with("serial.key", "xendit.tokens"), "serial_key_file"),
+            (with("serial.key", "xendit.tokens"), "serial_key_file must hold 64"),
+            (with("10.0.0.12:7703", "http://b:7703"), "is not of the form host:port"),
+            (with("\"certs/drill-weekly\"", "'.'"), "tls_dir: reading"),
+            (with("id = 2", "id = 2\ntls_name = 'b'"), "nodes.tls_name needs tls_dir"),
+            (with("serial_key_file", "webhook_tls = true\nserial_key_file"), "webhook_tls needs tls_dir"),
+            (with("serial_key_file", "api_key_file"), "the key would travel to 10.0.0.11:7700 in plaintext"),
         ] {
             let error = format!("{:#}", read(&text).expect_err(expected));
             assert!(error.contains(expected), "{error}");
         }
+    }
+
+    #[test]
+    fn scenario_grows_to_five_nodes_only_if_its_faults_suit_any_size() {
+        let more = |id| format!("[[nodes]]\nid = {id}\nclient = 'a:1'\nadmin = 'a:2'\nwebhook = 'a:3'\nvariables.host = 'a'\n");
+        let file = read(&format!("{}{}{}", EXAMPLES[0].1, more(4), more(5))).unwrap();
+        let resized = |name| file.resized(Scenario::load(name).unwrap().0);
+        for name in ["leader-kill", "isolate-leader", "restart-all"] {
+            file.serves(&resized(name)).unwrap();
+        }
+        let (mut of_majority, _) = Scenario::load("leader-kill").unwrap();
+        of_majority.faults.random[0].kind = FaultKind::KillMajority;
+        assert_eq!(file.resized(of_majority).cluster.nodes, 3);
+    }
+
+    #[test]
+    fn undo_commands_load_without_the_secrets() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), EXAMPLES[0].1).unwrap();
+        assert!(ClusterFile::load(file.path()).is_err());
+        assert_eq!(ClusterFile::load_confirmed(file.path()).unwrap(), read(EXAMPLES[0].1).unwrap().confirmed());
     }
 
     #[test]

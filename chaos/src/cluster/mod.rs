@@ -14,6 +14,7 @@ mod commands;
 mod config;
 mod file;
 mod links;
+pub(crate) mod live;
 mod local;
 mod lost_disk;
 mod member_commands;
@@ -28,10 +29,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use tonic::transport::Channel;
 
-use crate::client::{GatewaySecrets, NodeAddress, channel};
-use crate::history::{Recorder, RunFolder};
+use crate::client::{Channel, GatewaySecrets, NodeAddress, channel};
+use crate::history::{LiveFacts, Recorder, RunFolder};
 use crate::host::disk::Disk;
 use crate::host::network::{self, Dialer, Network};
 use crate::host::resources::ControlGroup;
@@ -58,7 +58,7 @@ pub(crate) use restore::{RestoreSource, archived_through};
 #[doc(hidden)]
 pub use crate::aliases::cluster::*;
 
-pub type AdminClient = AdminServiceClient<Channel>;
+pub type AdminApi = AdminServiceClient<Channel>;
 
 /// The nodes of a run.
 #[derive(Debug, Clone)]
@@ -106,6 +106,8 @@ pub struct Cluster {
     gateways: GatewaySecrets,
     /// The cluster's name.
     name: String,
+    /// Set if the drill has a ledger of its own.
+    live: Option<LiveFacts>,
     /// Whether the scenario uses the nodes' `drill-controls`.
     uses_drill_controls: bool,
     /// Keeps other drills off a local node's ports while it is down.
@@ -184,6 +186,7 @@ impl Cluster {
             serial_key,
             gateways: GatewaySecrets::default(),
             name,
+            live: None,
             uses_drill_controls: scenario.faults.need_controls(),
             _ports: Some(claim),
             _watchdog: watchdog,
@@ -194,8 +197,8 @@ impl Cluster {
     /// cluster, it does only the steps that are still needed.
     ///
     /// # Errors
-    /// A node does not come up, `Init` is refused, no leader is elected in time, or the cluster has
-    /// already been used.
+    /// A node does not come up, `Init` is refused, no leader is elected in time, or a drill that
+    /// needs an empty ledger finds a used one.
     pub async fn form(&self, scenario: &Scenario) -> anyhow::Result<()> {
         if self.links.is_some() {
             return self.form_external(scenario).await;
@@ -207,7 +210,7 @@ impl Cluster {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
         let first = self.nodes.first().context("the cluster has no nodes")?;
-        first.admin().init(InitRequest { cluster_name: self.name.clone() }).await.context("calling Init on node 1")?;
+        first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await.context("calling Init on node 1")?;
         match tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await {
             Ok(_) => Ok(()),
             Err(_) => bail!("no leader within {} s after Init", limits::FORM_DEADLINE.as_secs()),
@@ -272,6 +275,12 @@ impl Cluster {
         self.nodes.iter().map(Node::address).collect()
     }
 
+    /// The drill's own ledger, in a live drill.
+    #[must_use]
+    pub fn live(&self) -> Option<LiveFacts> {
+        self.live
+    }
+
     /// 64 hexadecimal digits.
     #[must_use]
     pub fn serial_key(&self) -> &str {
@@ -330,6 +339,11 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+
+    /// Makes the local nodes write their ledgers from memory to disk, by taking a snapshot.
+    pub(crate) async fn flush_ledgers(&self) -> anyhow::Result<()> {
+        futures_util::future::try_join_all(self.running().map(Node::trigger_snapshot)).await.map(drop)
     }
 
     /// The local nodes that are running.
@@ -413,7 +427,7 @@ async fn make_network(
 }
 
 /// Requests a node's status once.
-pub(crate) async fn fetch_status(mut admin: AdminClient) -> Option<GetStatusResponse> {
+pub(crate) async fn fetch_status(mut admin: AdminApi) -> Option<GetStatusResponse> {
     let answer = tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
@@ -425,6 +439,6 @@ pub(crate) fn drill_client(address: &str, door: &Dialer) -> DrillClient {
     DrillServiceClient::new(channel(address, door))
 }
 
-pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminClient {
+pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminApi {
     AdminServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }

@@ -19,13 +19,13 @@ use tonic::{Code, Status};
 use super::commands::Commands;
 use super::local::{self, LocalProcess};
 use super::process_state::{Exit, ProcessState, UnexpectedExit};
-use super::{AdminClient, DrillClient, admin_client, drill_client, fetch_status};
+use super::{AdminApi, DrillClient, admin_client, drill_client, fetch_status};
 use crate::client::{NodeAddress, Renewing, channel};
 use crate::history::{Footprint, Recorder};
 use crate::host::disk::Disk;
 use crate::host::resources::{ControlGroup, descriptors, footprint};
 use crate::limits;
-use crate::proto::admin::{GetStatusResponse, TriggerSnapshotRequest};
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, TriggerSnapshotRequest};
 use crate::proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use crate::proto::v1::VerifySerialRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
@@ -125,8 +125,9 @@ impl Node {
         self.address.clone()
     }
 
+    /// A client of the admin port. In a live drill, its calls use the drill's ledger.
     #[must_use]
-    pub fn admin(&self) -> AdminClient {
+    pub fn admin_api(&self) -> AdminApi {
         self.state.admin()
     }
 
@@ -140,7 +141,13 @@ impl Node {
     }
 
     pub async fn status(&self) -> Option<GetStatusResponse> {
-        fetch_status(self.admin()).await
+        fetch_status(self.admin_api()).await
+    }
+
+    /// As [`Self::status`], but it waits for a slow node.
+    pub(crate) async fn status_patiently(&self) -> Option<GetStatusResponse> {
+        let answer = tokio::time::timeout(limits::ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {})).await;
+        answer.ok()?.ok().map(tonic::Response::into_inner)
     }
 
     #[must_use]
@@ -356,7 +363,7 @@ impl Node {
     /// # Errors
     /// The node has nothing to snapshot, or does not respond.
     pub async fn trigger_snapshot(&self) -> anyhow::Result<()> {
-        let mut admin = self.admin();
+        let mut admin = self.admin_api();
         let triggered = admin.trigger_snapshot(TriggerSnapshotRequest {});
         tokio::time::timeout(limits::ADMIN_DEADLINE, triggered)
             .await?

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{AdminClient, fetch_status};
+use super::{AdminApi, fetch_status};
 use crate::client::Renewing;
 use crate::history::{ProcessEvent, ProcessStep, Record, Recorder};
 use crate::limits;
@@ -67,7 +67,7 @@ pub(super) enum Process {
 #[derive(Clone)]
 pub(super) struct ProcessState {
     node: u16,
-    admin: Arc<Renewing<AdminClient>>,
+    admin: Arc<Renewing<AdminApi>>,
     recorder: Recorder,
     shared: Arc<Shared>,
 }
@@ -84,7 +84,7 @@ struct Shared {
 }
 
 impl ProcessState {
-    pub(super) fn new(node: u16, admin: Renewing<AdminClient>, recorder: Recorder) -> Self {
+    pub(super) fn new(node: u16, admin: Renewing<AdminApi>, recorder: Recorder) -> Self {
         let shared = Shared {
             process: watch::Sender::new(Process::Down(None)),
             exit_expected: AtomicBool::new(false),
@@ -99,7 +99,7 @@ impl ProcessState {
         self.node
     }
 
-    pub(super) fn admin(&self) -> AdminClient {
+    pub(super) fn admin(&self) -> AdminApi {
         self.admin.get()
     }
 

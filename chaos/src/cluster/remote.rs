@@ -1,18 +1,22 @@
 //! Attachment to the external cluster of a [`ClusterFile`]. The tool starts and stops its nodes
 //! only as part of a fault.
 //!
-//! The checker replays the log from its first entry, and blames the system for anything that the
-//! tool did not send. The ledger must therefore be empty, and the log complete.
+//! The checker blames the system for anything in the ledger that the tool did not send. A live
+//! drill therefore uses a ledger of its own ([`super::live`]). On a cluster without drill ledgers,
+//! the real ledger must be empty, and the log complete.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 
 use super::commands::{Commands, Runner};
 use super::file::{ClusterFile, ExternalNode};
 use super::links::Links;
+use super::live::{self, DrillLedger};
 use super::node::Control;
 use super::{Cluster, Node};
+use crate::client::NodeAddress;
 use crate::history::{Recorder, RunFolder};
 use crate::host::undo::Journal;
 use crate::host::watchdog::Watchdog;
@@ -21,19 +25,48 @@ use crate::proto::admin::{GetStatusResponse, InitRequest, ListSeriesRequest, Nod
 use crate::scenario::Scenario;
 
 impl Cluster {
-    /// Creates handles to the nodes without contacting them.
+    /// Asks the nodes whether they support a live drill, and creates handles to them. It writes
+    /// nothing to the cluster.
     ///
     /// # Errors
-    /// A file cannot be written, or the watchdog cannot be started.
-    pub fn attach(file: &ClusterFile, tool: &std::path::Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
+    /// The cluster cannot be drilled with this file, or as [`Self::attach`].
+    pub async fn connect(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
+        Self::attach_to(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
+    }
+
+    /// Creates handles to the nodes without contacting them, for a drill of their real ledger.
+    ///
+    /// # Errors
+    /// The file has no serial key, a file cannot be written, or the watchdog cannot be started.
+    pub fn attach(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
+        Self::attach_to(None, file, tool, folder, recorder)
+    }
+
+    fn attach_to(
+        ledger: Option<&DrillLedger>,
+        file: &ClusterFile,
+        tool: &Path,
+        folder: &RunFolder,
+        recorder: &Recorder,
+    ) -> anyhow::Result<Self> {
+        let (serial_key, gateways) = match ledger {
+            Some(ledger) => (live::public_serial_key(), ledger.gateways.clone()),
+            None => (
+                file.serial_key.clone().context("a drill of the real ledger needs serial_key_file")?,
+                file.gateways.clone().unwrap_or_default(),
+            ),
+        };
         let root = folder.root().canonicalize()?;
-        std::fs::write(root.join("cluster.toml"), &file.text).context("saving a copy of the cluster file")?;
+        let copy = root.join("cluster.toml");
+        std::fs::write(&copy, &file.text).context("saving a copy of the cluster file")?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
-        let watchdog = Watchdog::start(tool, &root, Some(&file.path)).context("starting the watchdog")?;
+        let watchdog = Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
         let runner = Runner { output_path: root.join("commands.log"), journal };
         let node = |found: &ExternalNode| {
             let commands = Commands::new(runner.clone(), found.kill.clone(), found.pause.clone());
-            Node::new(found.address.clone(), Control::Commands(commands), recorder.clone())
+            let door = &found.address.door;
+            let door = ledger.map_or_else(|| door.clone(), |ledger| door.in_drill(ledger.facts.drill_id));
+            Node::new(NodeAddress { door, ..found.address.clone() }, Control::Commands(commands), recorder.clone())
         };
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),
@@ -41,8 +74,9 @@ impl Cluster {
             links: Some(Links::new(runner.clone(), file.cuts.clone())),
             member_commands: None,
             certificates: None,
-            serial_key: file.serial_key.clone(),
-            gateways: file.gateways.clone().unwrap_or_default(),
+            serial_key,
+            gateways,
+            live: ledger.map(|ledger| ledger.facts),
             name: file.name.clone(),
             uses_drill_controls: false,
             _ports: None,
@@ -53,8 +87,8 @@ impl Cluster {
     /// Initialises the cluster if it is not formed yet, and waits for a leader.
     ///
     /// # Errors
-    /// A node does not respond or has a different id, the cluster has other members, or it has
-    /// already been used.
+    /// A node does not respond or has a different id, the cluster has other members, or the drill
+    /// needs the real ledger and it has already been used.
     pub(super) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
             node.mark_running()?;
@@ -62,22 +96,25 @@ impl Cluster {
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
+        if self.live.is_some() {
+            // The survey has checked the cluster.
+            return Ok(());
+        }
         let statuses = self.statuses().await;
         ensure!(statuses.len() == self.nodes.len(), "only {} of {} nodes respond", statuses.len(), self.nodes.len());
         for (id, status) in &statuses {
-            let said = status.node_id;
-            ensure!(said == u64::from(*id), "the node at the admin address of node {id} reports id {said}");
+            ensure_id(*id, status)?;
         }
         let first = self.nodes.first().context("the cluster has no nodes")?;
         if statuses.iter().all(|(_, status)| status.role() == WireRole::Uninitialized) {
-            let init = first.admin().init(InitRequest { cluster_name: self.name.clone() }).await;
+            let init = first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
             init.with_context(|| format!("calling Init on node {}", first.id()))?;
         }
         let led = tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await;
         let (leader, _) = led.with_context(|| format!("no leader within {} s", limits::FORM_DEADLINE.as_secs()))?;
         let leader = self.node(leader);
         let status = leader.status().await.with_context(|| format!("node {} does not respond", leader.id()))?;
-        let listed = leader.admin().list_series(ListSeriesRequest {}).await.context("listing the series")?.into_inner();
+        let listed = leader.admin_api().list_series(ListSeriesRequest {}).await.context("listing the series")?.into_inner();
         let series: Vec<String> = listed.series.into_iter().map(|series| series.series_code).collect();
         ensure_members(&status, &self.nodes.iter().map(|node| u64::from(node.id())).collect())?;
         ensure_unused(&status, &series, scenario)
@@ -92,15 +129,21 @@ impl Cluster {
     }
 }
 
+pub(super) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<()> {
+    ensure!(status.node_id == u64::from(id), "the node at the admin address of node {id} reports id {}", status.node_id);
+    Ok(())
+}
+
 /// A member that the tool does not know would never be scanned.
-fn ensure_members(status: &GetStatusResponse, listed: &BTreeSet<u64>) -> anyhow::Result<()> {
+pub(super) fn ensure_members(status: &GetStatusResponse, listed: &BTreeSet<u64>) -> anyhow::Result<()> {
     let members: BTreeSet<u64> = status.members.iter().map(|member| member.node_id).collect();
     ensure!(members == *listed, "the cluster's members are {members:?}, but the cluster file lists {listed:?}");
     Ok(())
 }
 
 fn ensure_unused(status: &GetStatusResponse, series: &[String], scenario: &Scenario) -> anyhow::Result<()> {
-    const WHY: &str = "the checker needs the whole history, so use a cluster with an empty ledger";
+    const WHY: &str =
+        "the checker needs the whole history, so use a cluster with an empty ledger, or upgrade it for a live drill";
     if let Some(there) = scenario.traffic.series.iter().find(|one| series.contains(&one.code)) {
         bail!("series {} of the scenario already exists: {WHY}", there.code);
     }

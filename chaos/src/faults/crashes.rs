@@ -113,7 +113,7 @@ impl Injection<'_> {
     /// the transfer, and not yet reported it complete.
     pub(super) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        let mut admin = node.admin();
+        let mut admin = node.admin_api();
         let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
         // The runtime's timers have millisecond resolution, and a transfer takes only a few.
         let has_begun = block_in_place(|| self.wait_mid_handover(node, target.term, || handing_over.is_finished()))?;

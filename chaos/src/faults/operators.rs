@@ -86,7 +86,7 @@ async fn outdated_backup(node: &Node) -> anyhow::Result<Option<TempDir>> {
 }
 
 async fn set_drained(node: &Node, drained: bool) -> Result<(), NodeUnavailable> {
-    match timeout(limits::CONTROL_DEADLINE, node.admin().set_drained(SetDrainedRequest { drained })).await {
+    match timeout(limits::CONTROL_DEADLINE, node.admin_api().set_drained(SetDrainedRequest { drained })).await {
         Ok(Ok(_)) => Ok(()),
         other => Err(NodeUnavailable(format!("failed to drain or undrain node {}: {other:?}", node.id()))),
     }

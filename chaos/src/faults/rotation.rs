@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Injection, Target, poll_until};
 use crate::client::NodeAddress;
-use crate::cluster::{AdminClient, Authority, Certificates, Node, admin_client};
+use crate::cluster::{AdminApi, Authority, Certificates, Node, admin_client};
 use crate::history::FaultStage;
 use crate::host::network::{Connector, Dialer, Identity};
 use crate::limits;
@@ -96,7 +96,7 @@ async fn wait_until<F: Future<Output = bool>>(node: &Node, step: &str, is_taken:
     Err(StepMissed(format!("node {} did not {step} within {} s", node.id(), limits::ROTATION_STEP_DEADLINE.as_secs())))
 }
 
-async fn is_served(mut admin: AdminClient) -> bool {
+async fn is_served(mut admin: AdminApi) -> bool {
     admin.get_status(GetStatusRequest {}).await.is_ok()
 }
 

@@ -109,6 +109,8 @@ pub struct StatusSample {
     pub member: Appended,
     /// Of the newest snapshot that this process took over from another node.
     pub installed_index: Appended,
+    /// Of the process.
+    pub uptime_ms: Appended,
 }
 
 impl StatusSample {

@@ -4,6 +4,7 @@
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
+use super::live::RealTotals;
 use super::observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,
@@ -112,8 +113,9 @@ coded_struct! {
     ProviderEvent { at_ns, payment, order, amount_idr, step }
     StatusSample {
         at_ns, node, role, term, voted_for, leader, last_log_index, committed_index, applied_index, snapshot_index, purged_index, digest,
-        totals, member, installed_index
+        totals, member, installed_index, uptime_ms
     }
+    RealTotals { at_ns, node, log_index, totals }
     LedgerTotals {
         orders_awaiting_payment, orders_issued, orders_cancelled, orders_expired, serials_issued, payments_applied, payments_refund_due,
         received_idr, issued_value_idr, refund_due_idr, orders_voided, serials_voided, stampings, refunds_due, refunds_settled, held_idr,
@@ -125,7 +127,7 @@ coded_enum! {
     Record {
         1 Invoke(invoke), 2 Return(answer), 3 LateReturn(answer), 4 Fault(event), 5 Process(event), 6 Provider(event), 7 Status(sample),
         8 Digest { at_ns, node, log_index, digest }, 9 Phase { at_ns, phase }, 10 MachineSync(sync),
-        11 Footprint { at_ns, node, taken },
+        11 Footprint { at_ns, node, taken }, 12 RealTotals(sample),
     }
     Purpose { 1 Traffic, 2 Retry, 3 Duplicate, 4 Conflict, 5 Ask, 6 FreshWrite, 7 Forged, 8 Mistake, 9 Indirect }
     Consistency { 1 Linearizable, 2 Stale }

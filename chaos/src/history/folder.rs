@@ -6,6 +6,7 @@
 //!   verdict.json   junit.xml  report.html
 //!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
 //!   statement.csv                                   (only if notifications can be lost)
+//!   earlier-runs.json                               (only in a live drill)
 //! ```
 
 use std::collections::BTreeMap;
@@ -75,7 +76,8 @@ impl RunFolder {
         self.root.join("history.bin")
     }
 
-    /// Length-delimited `ExportLogResponse`: the whole log from its beginning. Overlaps are fine, holes are not.
+    /// Length-delimited `ExportLogResponse`: the log from its beginning, or from that of a live drill.
+    /// Overlaps are fine, holes are not.
     #[must_use]
     pub fn log(&self) -> PathBuf {
         self.root.join("log.bin")
@@ -141,7 +143,11 @@ pub struct RunFacts {
     /// Every member of the cluster: each must be scanned.
     pub nodes: Vec<u16>,
     /// 64 hexadecimal digits: the key that the nodes make serial codes with.
+    /// In a live drill it is the public key of drill ledgers.
     pub serial_key: String,
+    /// Absent unless the run had a ledger of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<super::LiveFacts>,
     #[serde(default)]
     pub bounds: Bounds,
     /// Faults that must have landed for the run to mean anything.

@@ -14,6 +14,7 @@ pub mod delimited;
 pub mod folder;
 mod ids;
 pub mod lists;
+mod live;
 pub mod observed;
 mod payment_id;
 pub mod payments;
@@ -29,6 +30,7 @@ pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use folder::{Bounds, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
 pub use ids::{order_id, order_text, series_code, series_text};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
+pub use live::{EarlierRun, LiveFacts, RealTotals, Retried};
 pub use observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,

@@ -9,6 +9,7 @@ use ecow::EcoString;
 pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
+use super::live::RealTotals;
 use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 use super::payment_id::PaymentId;
 use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
@@ -74,6 +75,7 @@ pub enum Record {
         node: u16,
         taken: Footprint,
     },
+    RealTotals(Box<RealTotals>),
 }
 
 /// How long the machine itself took to write and sync a little to the disk under the run's folder, which no fault touches.

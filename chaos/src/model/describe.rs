@@ -69,6 +69,7 @@ fn name(payment: &PaymentName) -> String {
 pub(crate) fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
+        LoggedCommand::OfOtherLedger => "a command of another ledger".into(),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
         LoggedCommand::RecordRestore { old_cluster_id, .. } => format!("record the restore of cluster {old_cluster_id}"),
         LoggedCommand::SkipSerials { series, floor } => format!("skip the serials of {} below {floor}", series_text(*series)),
@@ -155,6 +156,7 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
             format!("entry of {amount_idr} IDR corrected: {stamps} stamps voided, {loss_idr} IDR lost")
         }
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),
+        Answer::OfOtherLedger => "no effect on this ledger".into(),
         Answer::RestoreRecorded => "restore recorded".into(),
         Answer::SerialsSkipped { first_number, end_number } => format!("serials {first_number}..{end_number} skipped"),
         Answer::Refused { reason, differs } if differs.is_empty() => format!("refused: {reason}"),

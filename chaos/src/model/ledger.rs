@@ -190,6 +190,7 @@ impl Ledger {
             LoggedCommand::ExpireOrders { limit } => executed(place, Answer::Expired { orders: self.expire(place, *limit) }),
             LoggedCommand::RecordRestore { .. } => self.record_restore(place),
             LoggedCommand::SkipSerials { series, floor } => self.skip_serials(place, *series, *floor),
+            LoggedCommand::OfOtherLedger => executed(place, Answer::OfOtherLedger),
         }
     }
 

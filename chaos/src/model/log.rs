@@ -20,6 +20,8 @@ pub enum LoggedCommand {
     RecordRestore { old_cluster_id: Text, restored_at_ms: i64 },
     /// Written by a restore.
     SkipSerials { series: SeriesCode, floor: u64 },
+    /// In a live drill: a command for the real ledger or another drill's, whose content is hidden.
+    OfOtherLedger,
 }
 
 impl LoggedCommand {
@@ -46,7 +48,7 @@ pub struct Entry {
 coded_enum! {
     LoggedCommand {
         1 Client(request), 2 ExpireOrders { limit }, 3 RecordRestore { old_cluster_id, restored_at_ms },
-        4 SkipSerials { series, floor },
+        4 SkipSerials { series, floor }, 5 OfOtherLedger,
     }
 }
 
@@ -54,7 +56,8 @@ coded_struct! {
     Entry { term, proposed_at_ms, commands }
 }
 
-/// Consecutive entries from the beginning of the log. Their commands lie in a file, in our own form, until they are asked for.
+/// Consecutive entries from the beginning of the log, or of a live drill. Their commands lie in a
+/// file, in our own form, until they are asked for.
 #[derive(Debug, Default)]
 pub struct Log {
     pub first_index: u64,
@@ -73,6 +76,8 @@ pub struct Log {
 pub struct Outline {
     pub term: u64,
     pub commands: u32,
+    /// Those of the commands that belong to other ledgers.
+    pub other_commands: u32,
     bytes: u32,
     at_byte: u64,
     /// Of all its content.
@@ -85,13 +90,18 @@ impl Log {
     /// # Errors
     /// The exported file is missing, torn, or holds what cannot be a command; or the other one cannot be written.
     pub fn read(exported: &Path, commands: PathBuf) -> io::Result<Self> {
+        Self::read_since(None, exported, commands)
+    }
+
+    /// As [`Self::read`]. The log of a live drill begins at `live_index`.
+    pub(crate) fn read_since(live_index: Option<u64>, exported: &Path, commands: PathBuf) -> io::Result<Self> {
         let mut log = Self { commands, ..Self::default() };
         let mut file = BufWriter::new(File::create(&log.commands)?);
         let (mut entries, mut at_byte, mut bytes) = (BTreeMap::new(), 0, Vec::new());
         for message in DelimitedReader::<ExportLogResponse>::open(exported)? {
             let message = message?;
             let index = message.log_index;
-            let entry = Entry::parse(message)?;
+            let entry = Entry::parse(message, live_index.is_some())?;
             bytes.clear();
             entry.put(&mut bytes);
             let outline = entry.outline(&bytes, at_byte)?;
@@ -107,7 +117,7 @@ impl Log {
             }
         }
         file.flush()?;
-        Ok(log.with_entries(entries))
+        Ok(log.with_entries(entries, live_index.unwrap_or(1)))
     }
 
     /// Nothing is known of it.
@@ -116,11 +126,11 @@ impl Log {
         Self { hole: Some(why), ..Self::default() }
     }
 
-    fn with_entries(mut self, entries: BTreeMap<u64, Outline>) -> Self {
+    fn with_entries(mut self, entries: BTreeMap<u64, Outline>, first_index_max: u64) -> Self {
         self.first_index = entries.keys().next().copied().unwrap_or(0);
         // The first entry of a log is its membership: index 0, or 1 where counting begins there.
         // Without it, what follows would be replayed on a ledger that never was: as good as no log.
-        if self.first_index > 1 {
+        if self.first_index > first_index_max {
             self.hole = Some(format!("the exported log begins at index {}", self.first_index));
             self.first_index = 0;
             return self;
@@ -149,6 +159,12 @@ impl Log {
     #[must_use]
     pub fn outlines(&self) -> &[Outline] {
         &self.entries
+    }
+
+    /// The entries after `after` and up to `through`, or `None` if any is missing.
+    pub(crate) fn between(&self, after: u64, through: u64) -> Option<&[Outline]> {
+        let at = |index: u64| usize::try_from(index.checked_add(1)?.checked_sub(self.first_index)?).ok();
+        self.entries.get(at(after)?..at(through)?)
     }
 
     /// Some command stands there.
@@ -213,8 +229,12 @@ impl EntryReader {
 }
 
 impl Entry {
-    fn parse(message: ExportLogResponse) -> io::Result<Self> {
-        let parsed = message.commands.into_iter().map(parse_command).collect::<Option<_>>();
+    fn parse(message: ExportLogResponse, is_live: bool) -> io::Result<Self> {
+        let parse = |exported: Exported| match exported.command {
+            None if is_live => Some(LoggedCommand::OfOtherLedger),
+            _ => parse_command(exported),
+        };
+        let parsed = message.commands.into_iter().map(parse).collect::<Option<_>>();
         let commands = parsed.ok_or_else(|| {
             let message = format!("log index {} holds a command that no client can have sent", message.log_index);
             io::Error::new(io::ErrorKind::InvalidData, message)
@@ -228,7 +248,9 @@ impl Entry {
         fingerprint.copy_from_slice(&blake3::hash(encoded).as_bytes()[..16]);
         let commands = u32::try_from(self.commands.len()).map_err(io::Error::other)?;
         let bytes = u32::try_from(encoded.len()).map_err(io::Error::other)?;
-        Ok(Outline { term: self.term, commands, bytes, at_byte, fingerprint })
+        let others = self.commands.iter().filter(|command| **command == LoggedCommand::OfOtherLedger);
+        let other_commands = u32::try_from(others.count()).map_err(io::Error::other)?;
+        Ok(Outline { term: self.term, commands, other_commands, bytes, at_byte, fingerprint })
     }
 }
 
@@ -242,8 +264,8 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
         }
         Command::OpenSeries(open) => wire::open_series(&open)?,
-        // No drill rotates the serial key.
-        Command::RotateSerialKey(_) => return None,
+        // No drill rotates the serial key, or shares the real ledger's log with another drill.
+        Command::RotateSerialKey(_) | Command::Drill(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

@@ -40,6 +40,8 @@ pub enum Answer {
         orders: Vec<OrderId>,
     },
     RestoreRecorded,
+    /// The command was not for this ledger.
+    OfOtherLedger,
     /// `end_number` is exclusive. The gap may be empty.
     SerialsSkipped {
         first_number: u64,
@@ -61,7 +63,7 @@ coded_enum! {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled,
         5 Voided { refund_idr }, 6 Stamped { series, number }, 7 RefundSettled, 8 PolicySet, 9 Expired { orders },
         10 Refused { reason, differs }, 11 RestoreRecorded, 12 SerialsSkipped { first_number, end_number },
-        13 Reversed(reversed), 14 Corrected(correction),
+        13 Reversed(reversed), 14 Corrected(correction), 15 OfOtherLedger,
     }
 }
 

@@ -55,6 +55,10 @@ fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdi
             (faults::faults(&verdict.fault_times))
             h2 { "Invariants" }
             (findings::invariants(&verdict.invariants))
+            @if !verdict.narrowed.is_empty() {
+                h2 id="narrowed" { "Narrowed checks" }
+                ul { @for narrowed in &verdict.narrowed { li { (narrowed) } } }
+            }
             h2 { "The failures of September 2024" }
             (findings::failures_2024(&verdict.failures_2024))
             h2 { "Run details" }

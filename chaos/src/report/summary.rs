@@ -17,6 +17,9 @@ pub(super) fn banner(verdict: &Verdict) -> Markup {
             p { (reason(verdict)) }
             p id="safety" { b { "Safety " } (verdict.safety_text()) }
             p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
+            @if let Some(drill_id) = verdict.drill_id {
+                p { b { "Live drill " } (drill_id) ": " a href="#narrowed" { "some checks were narrowed" } }
+            }
         }
     }
 }

@@ -206,7 +206,7 @@ impl Rehearsal<'_> {
 /// of every write acknowledged before.
 async fn read_index(node: &Node) -> anyhow::Result<u64> {
     let read = async {
-        let listed = timeout(limits::ADMIN_DEADLINE, node.admin().list_series(ListSeriesRequest {})).await??;
+        let listed = timeout(limits::ADMIN_DEADLINE, node.admin_api().list_series(ListSeriesRequest {})).await??;
         listed.into_inner().mark.map(|mark| mark.read_index).context("the response has no index")
     };
     read.await.with_context(|| format!("reading from node {}", node.id()))
@@ -214,7 +214,7 @@ async fn read_index(node: &Node) -> anyhow::Result<u64> {
 
 /// Returns `None` if the node gives no definite response.
 async fn resume_watch(node: &Node, cursor: WatchLedgerRequest) -> Option<CursorRefusal> {
-    let first_message = async { node.admin().watch_ledger(cursor).await?.into_inner().message().await };
+    let first_message = async { node.admin_api().watch_ledger(cursor).await?.into_inner().message().await };
     let Err(status) = timeout(limits::ADMIN_DEADLINE, first_message).await.ok()? else { return Some(CursorRefusal::default()) };
     let info = status.get_details_error_info()?;
     let restored_at_index = info.metadata.get("restored_at_index").and_then(|index| index.parse().ok());

@@ -131,7 +131,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         let listener = metrics::listen(options.metrics).await?;
         let prepared = match &options.nodes {
             Nodes::Started(binaries) => Cluster::prepare(&options.scenario, options.seed, binaries, &folder, &recorder).await,
-            Nodes::Found { file, tool } => Cluster::attach(file, tool, &folder, &recorder),
+            Nodes::Found { file, tool } => tokio::select! {
+                () = interrupt.wait() => return Ok(RunEnd::Interrupted),
+                connected = Cluster::connect(file, tool, &folder, &recorder) => connected,
+            },
         };
         let (cluster, gauges) = (Arc::new(prepared?), Arc::new(Gauges::default()));
         let scenario = &options.scenario;

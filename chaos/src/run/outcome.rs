@@ -170,6 +170,7 @@ fn print_verdict(verdict: &Verdict) {
         print_violations(&failure.shown);
     }
     say!("");
+    verdict.narrowed.iter().for_each(|narrowed| say!("narrowed    {narrowed}"));
     say!("safety      {}", verdict.safety_text());
     say!("objectives  {}", verdict.objectives_text());
     say!("");

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::disaster::Rehearsal;
 use super::reconcile::reconcile;
-use super::settle::{converge, place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls};
+use super::settle::{converge, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
 use crate::client::Client;
@@ -31,6 +31,7 @@ use crate::scenario::{Disaster, Scenario, Share};
 use crate::traffic::auditor::Auditor;
 use crate::traffic::clerk::Clerk;
 use crate::traffic::operator;
+use crate::traffic::prefill::Prefill;
 use crate::traffic::{self, Gauges, Workload};
 
 /// Source revision of this tool, set at build time.
@@ -66,6 +67,10 @@ pub(super) async fn run_phases(
         facts.write(folder).context("writing run.json")?;
     }
 
+    if let Some(live) = cluster.live() {
+        progress.say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
+    }
+
     let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
     let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
@@ -74,6 +79,11 @@ pub(super) async fn run_phases(
     }
 
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
+    if scenario.traffic.prefill > 0 {
+        progress.enter("prefill");
+        Prefill::new(&market, scenario, options.seed, epoch_ms).fill().await.context("prefilling the ledger")?;
+        cluster.flush_ledgers().await?;
+    }
     let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
@@ -89,11 +99,13 @@ pub(super) async fn run_phases(
     }
 
     phases.enter("scan", Phase::Scan)?;
-    let applied = cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max().unwrap_or_default();
     let (log, events) = collectors.stop().await?;
+    let mut applied = 0;
     for node in cluster.nodes() {
         collect::sample_status(node, &recorder).await?;
         aftermath.note(collect::scan(node, folder).await);
+        // The log of a live cluster keeps growing, and must be exported as far as each scan.
+        applied = applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
         if scenario.bounds.goodput_share.is_some() {
             let shed = aftermath.note(collect::payments_shed(node).await).flatten();
             facts.payments_shed.extend(shed.map(|shed| (node.id(), shed)));
@@ -136,6 +148,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         seed: options.seed,
         nodes: cluster.nodes().iter().map(Node::id).collect(),
         serial_key: cluster.serial_key().to_owned(),
+        live: cluster.live(),
         bounds: scenario.judge_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
         provoked: provoked(scenario),
@@ -270,16 +283,21 @@ impl Phases<'_> {
         self.enter("drain", Phase::Drain)?;
         self.market.client.wait_silent().await;
         aftermath.note(converge(self.cluster, scenario.traffic.payment_window.get()).await);
+        if let Some(live) = self.cluster.live() {
+            aftermath.note(revisit_earlier_runs(self.cluster, live, self.options.seed, self.folder).await);
+        }
         Ok(None)
     }
 }
 
-/// The actors that run alongside the buyers: the operator, the refund clerk and the auditor.
+/// The actors that run alongside the buyers: the operator, the refund clerk, the auditor, and the
+/// client that retries prefilled requests.
 struct BackgroundActors {
     stop: watch::Sender<bool>,
     operator: JoinHandle<Result<(), HistoryClosed>>,
     clerk: JoinHandle<Result<(), HistoryClosed>>,
     auditor: JoinHandle<Result<(), HistoryClosed>>,
+    retrier: JoinHandle<Result<(), HistoryClosed>>,
 }
 
 impl BackgroundActors {
@@ -297,6 +315,7 @@ impl BackgroundActors {
         let clerk_stopped = stopped.clone();
         let clerk =
             tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await } });
+        let retrier = tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
         let auditor = Auditor::new(market, scenario, seed, epoch_ms);
         let auditor = tokio::spawn(async move {
             match auditor {
@@ -304,16 +323,16 @@ impl BackgroundActors {
                 None => Ok(()),
             }
         });
-        Self { stop, operator, clerk, auditor }
+        Self { stop, operator, clerk, auditor, retrier }
     }
 
     /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
     /// unknown, and are looked up later.
     async fn stop(self, wait: Duration) -> anyhow::Result<()> {
         self.stop.send_replace(true);
-        for mut actor in [self.operator, self.clerk, self.auditor] {
+        for mut actor in [self.operator, self.clerk, self.auditor, self.retrier] {
             match tokio::time::timeout(wait, &mut actor).await {
-                Ok(worked) => worked.context("the operator, clerk or auditor task panicked")??,
+                Ok(worked) => worked.context("a background actor panicked")??,
                 Err(_) => actor.abort(),
             }
         }
@@ -351,7 +370,8 @@ impl Collectors {
         folder: &RunFolder,
     ) -> anyhow::Result<(Self, LogFile)> {
         let file = LogFile::create(folder).context("creating log.bin")?;
-        Ok((Self::following(LogTail::new(file.clone()), scenario, cluster, recorder, folder)?, file))
+        let log = LogTail::new(file.clone()).starting_at(first_index(cluster));
+        Ok((Self::following(log, scenario, cluster, recorder, folder)?, file))
     }
 
     /// Continues `log`, and watches the events from the beginning.
@@ -369,7 +389,7 @@ impl Collectors {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
         let log = tokio::spawn(log.follow(Arc::clone(cluster), stopped.clone()));
-        let tail = EventTail::create(folder).context("creating events.bin")?;
+        let tail = EventTail::create(folder).context("creating events.bin")?.starting_at(first_index(cluster));
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
         Ok(Self { stop, samples, log, events })
     }
@@ -383,6 +403,11 @@ impl Collectors {
         let readers = async { Ok((join_reader(&mut self.log, "log").await?, join_reader(&mut self.events, "events").await?)) };
         tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
     }
+}
+
+/// The index from which the log and its events are collected.
+fn first_index(cluster: &Cluster) -> u64 {
+    cluster.live().map_or(0, |live| live.first_index)
 }
 
 async fn join_reader<T>(reader: &mut JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {

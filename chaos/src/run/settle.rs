@@ -1,17 +1,18 @@
 //! Steps after the heal: make fresh writes, resolve unknown outcomes, wait for replicas to
-//! converge.
+//! converge, and retry the requests of earlier drills.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
 use futures_util::StreamExt;
 use tokio::time::Instant;
 
 use crate::client::Transport;
 use crate::cluster::Cluster;
-use crate::history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
+use crate::cluster::live::earlier_runs;
+use crate::history::{Consistency, EarlierRun, HistoryClosed, LiveFacts, Outcome, Purpose, Request, RunFolder};
 use crate::limits;
 use crate::scenario::{Clients, Scenario, Share};
 use crate::traffic::Workload;
@@ -145,11 +146,12 @@ async fn place_in_turn(
     bail!("no node accepted a fresh order after the heal")
 }
 
-/// Waits until no order awaits payment and every replica has the same applied index.
+/// Waits until no order awaits payment and every replica has the same applied index. The log of a
+/// live cluster never rests, so there every replica must reach an index that was the highest then.
 pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let start = Instant::now();
     let expiry = if payment_window <= WINDOW_AWAITED_MAX { payment_window + EXPIRY_SLACK } else { Duration::ZERO };
-    let mut before = None;
+    let (mut before, mut target) = (None, None);
     loop {
         let statuses = cluster.statuses().await;
         let positions: Vec<(u64, u64)> =
@@ -158,8 +160,16 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
             && positions.iter().all(|(applied, last)| (applied, last) == (&positions[0].0, applied));
         let waiting: u64 = statuses.iter().map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment).sum();
         let is_quiet = waiting == 0 || start.elapsed() > expiry;
-        // Two equal polls in a row mean that no entry is still in flight.
-        if are_equal && is_quiet && before.as_ref() == Some(&positions) {
+        let has_converged = if cluster.live().is_some() {
+            let applied = || positions.iter().map(|(applied, _)| *applied);
+            is_quiet
+                && positions.len() == cluster.nodes().len()
+                && applied().min() >= *target.get_or_insert_with(|| applied().max())
+        } else {
+            // Two equal polls in a row mean that no entry is still in flight.
+            are_equal && is_quiet && before.as_ref() == Some(&positions)
+        };
+        if has_converged {
             return Ok(());
         }
         if start.elapsed() > limits::CONVERGE_DEADLINE {
@@ -168,6 +178,19 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
         before = Some(positions);
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Retries the requests of earlier drills, and registers this one for later drills. It comes last,
+/// when the restarts of the run have emptied the nodes' caches.
+pub(super) async fn revisit_earlier_runs(
+    cluster: &Cluster,
+    live: LiveFacts,
+    seed: u64,
+    folder: &RunFolder,
+) -> anyhow::Result<()> {
+    let runs = earlier_runs::retry(cluster, seed).await.context("retrying the requests of earlier drills")?;
+    EarlierRun::write_all(&runs, folder).context("writing earlier-runs.json")?;
+    earlier_runs::register(cluster, live).await.context("registering this drill for later ones")
 }
 
 #[cfg(test)]

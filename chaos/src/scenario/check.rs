@@ -89,7 +89,20 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         let (key, least) = ("traffic.policy.void_window", Duration::from_secs(1));
         check_span_range(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
     }
-    check_series(scenario)
+    check_series(scenario)?;
+    check_prefill(scenario)
+}
+
+fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
+    let (prefill, first) = (scenario.traffic.prefill, &scenario.traffic.series[0]);
+    check_range("traffic.prefill", prefill, 0, limits::PREFILL_ORDERS_MAX)?;
+    ensure!(
+        u64::from(prefill) < first.capacity,
+        "traffic.prefill is {prefill}, which would sell out the first series, {}: raise its capacity",
+        first.code
+    );
+    ensure!(prefill == 0 || scenario.disaster.is_none(), "traffic.prefill cannot be combined with a disaster");
+    Ok(())
 }
 
 fn check_series(scenario: &Scenario) -> anyhow::Result<()> {

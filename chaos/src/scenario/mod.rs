@@ -56,7 +56,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 42] = [
+pub const BUILT_IN: [(&str, &str); 43] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
@@ -84,6 +84,7 @@ pub const BUILT_IN: [(&str, &str); 42] = [
     ("lost-notices", include_str!("../../scenarios/lost-notices.toml")),
     ("maintenance", include_str!("../../scenarios/maintenance.toml")),
     ("majorities-ring", include_str!("../../scenarios/majorities-ring.toml")),
+    ("old-data", include_str!("../../scenarios/old-data.toml")),
     ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),
     ("paid-and-paused", include_str!("../../scenarios/paid-and-paused.toml")),
     ("pause-leader", include_str!("../../scenarios/pause-leader.toml")),

@@ -51,6 +51,9 @@ pub struct Traffic {
     /// `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity_share: Option<Share>,
+    /// Paid orders that fill the ledger before the warm-up. Some are sent again during the run.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub prefill: u32,
     pub stamps_per_order_min: u32,
     pub stamps_per_order_max: u32,
     /// Buying accounts; orders are spread over them.
@@ -78,6 +81,10 @@ pub struct Traffic {
     #[serde(default)]
     pub shares: Shares,
     pub series: Vec<Series>,
+}
+
+fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Traffic {

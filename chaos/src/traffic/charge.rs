@@ -145,7 +145,7 @@ impl Charge {
 
 /// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order
 /// id plus the charge number.
-fn payment_name(gateway: Gateway, buyer: u32, nth: u32, order: OrderId) -> PaymentName {
+pub(super) fn payment_name(gateway: Gateway, buyer: u32, nth: u32, order: OrderId) -> PaymentName {
     let payment_id = match gateway {
         Gateway::Midtrans => format!("{}-{nth}", order_text(order)),
         Gateway::Xendit => format!("p-{buyer}-{nth}"),

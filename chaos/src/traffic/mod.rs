@@ -14,6 +14,7 @@ pub mod gauges;
 pub mod incidents;
 pub mod operator;
 pub mod plan;
+pub(crate) mod prefill;
 pub mod provider;
 pub(crate) mod restore;
 pub mod retry;

@@ -91,6 +91,7 @@ impl<'a> Calls<'a> {
             Record::Status(sample) => self.evidence.statuses.push(*sample),
             Record::Digest { node, log_index, digest, .. } => self.evidence.digests.push((node, log_index, digest)),
             Record::Phase { at_ns, phase } => self.evidence.phases.push((at_ns, phase)),
+            Record::RealTotals(sample) => self.evidence.real_totals.push(*sample),
             Record::MachineSync(sync) => self.evidence.machine_syncs.push(sync),
             Record::Footprint { at_ns, node, taken } => self.evidence.footprints.entry(node).or_default().push((at_ns, taken)),
         }
@@ -313,6 +314,7 @@ fn at_ns(record: &Record) -> u64 {
         Record::Process(event) => event.at_ns,
         Record::Provider(event) => event.at_ns,
         Record::Status(sample) => sample.at_ns,
+        Record::RealTotals(sample) => sample.at_ns,
         Record::Digest { at_ns, .. } | Record::Phase { at_ns, .. } | Record::Footprint { at_ns, .. } => *at_ns,
         Record::MachineSync(sync) => sync.at_ns,
     }

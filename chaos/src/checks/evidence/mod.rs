@@ -23,7 +23,8 @@ use std::io;
 use std::path::Path;
 
 use crate::history::{
-    FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+    EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts, RunFacts, RunFolder,
+    SeriesCode, StatusSample, Text,
 };
 use crate::model::Log;
 use crate::util::hash::{Map, Set};
@@ -81,6 +82,10 @@ pub struct Evidence {
     pub last_ns: u64,
     /// What a restore discarded, if the run had one. All else here is the history that survived.
     pub loss: Option<Loss>,
+    /// Only in a live drill.
+    pub real_totals: Vec<RealTotals>,
+    /// The earlier drills whose requests a live drill retried. `None` if that is not recorded.
+    pub earlier_runs: Option<Vec<EarlierRun>>,
 }
 
 /// What is sorted, or still to be, while the log is replayed.
@@ -112,6 +117,7 @@ impl Evidence {
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
         evidence.loss = RestoreFacts::read(folder)?.map(Loss::new);
+        evidence.earlier_runs = EarlierRun::read_all(folder).ok();
         let calls = || evidence.read_calls(folder, scratch, &folder.log(), u64::MAX);
         let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
@@ -134,12 +140,14 @@ impl Evidence {
     fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch, log: &Path, until_ns: u64) -> io::Result<Parts> {
         let lots = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
-        let (links, log) = join(|| ShardKeys::read(&folder.history(), lots), || Log::read(log, scratch.path().join("log")));
+        let live_index = self.facts.live.map(|live| live.first_index);
+        let read_log = || Log::read_since(live_index, log, scratch.path().join("log"));
+        let (links, log) = join(|| ShardKeys::read(&folder.history(), lots), read_log);
         self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
         if let Some(loss) = &mut self.loss {
             loss.find_kept_term(&self.log);
         }
-        let mut reads = IndexBuckets::create(scratch, self.log.last_index())?;
+        let mut reads = IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
         Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history(), until_ns);
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
@@ -149,6 +157,14 @@ impl Evidence {
     /// One node for each different content: what holds for its records holds for those of the others.
     pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
         self.scans.iter().filter(|(node, scan)| scan.kept_as == **node).map(|(node, scan)| (*node, scan))
+    }
+
+    /// The index from which a scan shows the ledger's final state: that of the furthest scan, less
+    /// the entries before it that a live drill shares with other ledgers only.
+    pub(crate) fn final_index(&self) -> u64 {
+        let furthest = self.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
+        let is_foreign = |index: &u64| self.log.entry(*index).is_some_and(|entry| entry.other_commands == entry.commands);
+        if self.facts.live.is_some() { (0..=furthest).rfind(|index| !is_foreign(index)).unwrap_or(0) } else { furthest }
     }
 
     /// When a phase began.

@@ -30,6 +30,8 @@ pub struct IndexBuckets {
     sorter: Sorter<ReadAt>,
     /// Log indexes of a shelf.
     width: u64,
+    /// The first shelf also has the reads below it.
+    first_index: u64,
 }
 
 impl IndexBuckets {
@@ -38,9 +40,14 @@ impl IndexBuckets {
     /// # Errors
     /// The file cannot be made.
     pub fn create(scratch: &Scratch, last_index: u64) -> io::Result<Self> {
+        Self::spanning(scratch, 0, last_index)
+    }
+
+    /// As [`Self::create`], for a log that begins at `first_index`.
+    pub(super) fn spanning(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
         let shelves = usize::try_from(BUCKETS).expect("few");
-        let width = (last_index / BUCKETS + 1).max(WIDTH_MIN);
-        Ok(Self { sorter: Sorter::create(scratch, shelves)?, width })
+        let width = (last_index.saturating_sub(first_index) / BUCKETS + 1).max(WIDTH_MIN);
+        Ok(Self { sorter: Sorter::create(scratch, shelves)?, width, first_index })
     }
 
     pub(super) fn put(&mut self, op: &Op, read: &Read) {
@@ -49,14 +56,20 @@ impl IndexBuckets {
     }
 
     fn put_at(&mut self, read: &ReadAt) {
-        let shelf = usize::try_from((read.index / self.width).min(BUCKETS - 1)).expect("few");
+        let shelf = usize::try_from((read.index.saturating_sub(self.first_index) / self.width).min(BUCKETS - 1)).expect("few");
         self.sorter.put(shelf, read);
     }
 
     /// # Errors
     /// The file cannot be written.
     pub fn finish(self) -> io::Result<Reads> {
-        Ok(Reads { shelves: self.sorter.finish()?, width: self.width, next_shelf: 0, sorted: Vec::new() })
+        Ok(Reads {
+            shelves: self.sorter.finish()?,
+            width: self.width,
+            first_index: self.first_index,
+            next_shelf: 0,
+            sorted: Vec::new(),
+        })
     }
 }
 
@@ -64,6 +77,7 @@ impl IndexBuckets {
 pub struct Reads {
     shelves: Sorted<ReadAt>,
     width: u64,
+    first_index: u64,
     next_shelf: u64,
     /// Of the last shelf that was read, the highest index first.
     sorted: Vec<ReadAt>,
@@ -75,7 +89,8 @@ impl Reads {
     /// # Errors
     /// The file cannot be read.
     pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_shelf < BUCKETS && self.next_shelf * self.width < index {
+        let last_shelf = index.saturating_sub(self.first_index + 1) / self.width;
+        while self.sorted.is_empty() && self.next_shelf < BUCKETS && self.next_shelf <= last_shelf {
             self.open_next()?;
         }
         Ok(self.sorted.pop_if(|read| read.index < index))

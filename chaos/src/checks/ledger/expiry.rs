@@ -51,8 +51,8 @@ fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
     let evidence = case.evidence;
     let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
     // A lagging replica may still hold the order as unpaid. V1 reports the lag.
-    let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max();
-    for (node, scan, records) in case.scans().filter(|(_, scan, _)| Some(scan.header.applied_index) == furthest) {
+    let final_index = evidence.final_index();
+    for (node, scan, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index >= final_index) {
         for order in records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment) {
             let Some(fresh_ns) = evidence.fresh_write_ns else {
                 finding.doubt(1, "orders still await payment, and no fresh write shows that a leader could have expired them");

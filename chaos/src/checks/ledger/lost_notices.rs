@@ -30,11 +30,10 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
     let mut finding = finding();
     // A scenario without reconciliation has had its chance too.
     let has_had_its_chance = !case.evidence.history_is_cut && (runs.is_empty() || runs.iter().any(ReconcileRun::is_complete));
-    let scanned = case.evidence.scans.values().map(|scan| scan.header.applied_index);
-    let last_index = scanned.chain(runs.iter().map(|run| run.through_index)).max().unwrap_or(0);
+    let last_index = runs.iter().map(|run| run.through_index).fold(case.evidence.final_index(), u64::max);
     for lost in case.lot.provider.iter().filter(|event| event.step == ProviderStep::NoticeLost) {
         // V1 reports a replica that was scanned too early.
-        for (node, _, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index == last_index) {
+        for (node, _, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index >= last_index) {
             finding.checked += 1;
             if has_stamps_or_money(records, &lost.payment) {
                 continue;

@@ -116,10 +116,10 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
 
 fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
     let mut untold = 0;
-    let furthest = case.evidence.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
+    let final_index = case.evidence.final_index();
     for (node, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
-        let is_behind = scan.header.applied_index < furthest;
+        let is_behind = scan.header.applied_index < final_index;
         let is_kept = |name: &PaymentName| !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name));
         for (name, (reference, amount_idr)) in paid_out.iter().filter(|(name, _)| is_kept(name)) {
             finding.checked += 1;

@@ -132,6 +132,14 @@ impl Replay {
         let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
         let scanned: BTreeSet<u64> = evidence.scans.values().map(|scan| scan.header.applied_index).collect();
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
+        if let Some(live) = evidence.facts.live {
+            // A lagging node may serve a stale read from before the run, at an unknown ledger time.
+            while let Some(read) = reads.next_below(live.first_index)? {
+                ledger.now_ms = read.read.ledger_time_ms;
+                replay.check_read(&ledger, &read, codes);
+            }
+            ledger.now_ms = live.ledger_time_ms;
+        }
         for entry in entries {
             let (log_index, entry) = entry?;
             while let Some(read) = reads.next_below(log_index)? {

@@ -95,7 +95,7 @@ fn events(executed: &Executed) -> Vec<LedgerEvent> {
             (LoggedCommand::ExpireOrders { .. }, Answer::Expired { orders }) => {
                 orders.iter().for_each(|order| push(expired(*order)));
             }
-            (LoggedCommand::ExpireOrders { .. }, _) => {}
+            (LoggedCommand::ExpireOrders { .. } | LoggedCommand::OfOtherLedger, _) => {}
             (LoggedCommand::RecordRestore { .. } | LoggedCommand::SkipSerials { .. }, _) => {
                 restore_event(command, reply).into_iter().for_each(&mut push);
             }

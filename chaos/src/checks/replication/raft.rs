@@ -8,6 +8,7 @@
 //!   elsewhere the digests of V13 cover it.
 
 use crate::util::hash::Map;
+use crate::util::stats::MS;
 
 use super::lost_disks::Losses;
 use crate::checks::{Case, Evidence, Finding, Invariant};
@@ -32,7 +33,8 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
         if let Some(before) = before.insert(sample.node, sample).filter(kept_its_disk) {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
-            let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns);
+            let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns)
+                || evidence.facts.live.is_some() && is_of_newer_process(before, sample);
             state_is_monotonic(before, sample, restarted, &mut finding);
         }
     }
@@ -51,6 +53,12 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
         finding.unsure("there was nothing to check: no node was sampled");
     }
     finding
+}
+
+/// On a live cluster, a supervisor may restart a killed node before the tool has seen it exit.
+fn is_of_newer_process(before: &StatusSample, after: &StatusSample) -> bool {
+    let uptime_ms = after.uptime_ms.0;
+    uptime_ms < before.uptime_ms.0 || uptime_ms <= after.at_ns.saturating_sub(before.at_ns) / MS
 }
 
 /// The start and exit times of each node, sorted.

@@ -1,5 +1,5 @@
 //! V13: replicas have the same digest at the same index, and each replica's records match its
-//! digest.
+//! digest. A live drill scans only its own ledger, whose records do not add up to the digest.
 
 use crate::util::hash::{Map, Set};
 
@@ -27,6 +27,7 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
             finding.violated(&[], Some(index), || format!("node {other} has digest {expected}, node {node} has {digest}"));
         }
     }
+    let (is_live, final_index) = (evidence.facts.live.is_some(), evidence.final_index());
     for node in &evidence.facts.nodes {
         let Some(scan) = evidence.scans.get(node) else {
             finding.unsure(format!("node {node} was not scanned"));
@@ -34,14 +35,17 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         };
         finding.checked += 1;
         let header = &scan.header;
-        if header.digest != header.scanned_digest {
+        if !is_live && header.digest != header.scanned_digest {
             finding.violated(&[], Some(header.applied_index), || {
                 format!("node {node} stores digest {}, but its records hash to {}", header.digest, header.scanned_digest)
             });
         }
-        let other = evidence.scans.iter().find(|(_, other)| other.header.applied_index == header.applied_index);
+        let other = evidence
+            .scans
+            .iter()
+            .find(|(_, other)| other.header.applied_index.min(final_index) == header.applied_index.min(final_index));
         if let Some((other, first)) = other
-            && first.fingerprint != scan.fingerprint
+            && (first.fingerprint != scan.fingerprint || is_live && first.header.scanned_digest != header.scanned_digest)
         {
             finding.violated(&[], Some(header.applied_index), || format!("nodes {other} and {node} hold different records"));
         }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::failures_2024::{Failure2024, failures_2024};
+use crate::checks::live::{Narrowed, narrowed};
 use crate::checks::liveness::fault_times::{FaultTimes, fault_times};
 use crate::checks::liveness::overload::{Goodput, goodput};
 use crate::checks::liveness::resource_growth::{Growth, growths};
@@ -124,6 +125,12 @@ pub struct Verdict {
     pub objectives: Option<Objectives>,
     pub scenario: String,
     pub seed: u64,
+    /// The id of the run's own ledger. Present for a live drill.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill_id: Option<u64>,
+    /// The checks that a live drill cannot make in full.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub narrowed: Vec<Narrowed>,
     /// Orders whose issue was acknowledged.
     pub orders_issued: u64,
     /// Rate of issued orders over the warm-up and fault phases.
@@ -254,6 +261,8 @@ impl Verdict {
             objectives: Some(Objectives::of(&findings)),
             scenario: facts.scenario.clone(),
             seed: facts.seed,
+            drill_id: facts.live.map(|live| live.drill_id),
+            narrowed: narrowed(evidence, &invariants),
             orders_issued,
             orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
             payments_recovered: facts.reconciliations.as_ref().map(|_| of_lots.payments_recovered),

@@ -73,7 +73,8 @@ struct Export(tonic::Streaming<ExportAuditResponse>);
 
 impl Export {
     async fn open(node: &Node, from_index: u64) -> anyhow::Result<Self> {
-        let opened = timeout(limits::ADMIN_DEADLINE, node.admin().export_audit(ExportAuditRequest { from_index })).await??;
+        let opened =
+            timeout(limits::ADMIN_DEADLINE, node.admin_api().export_audit(ExportAuditRequest { from_index })).await??;
         Ok(Self(opened.into_inner()))
     }
 

@@ -28,6 +28,11 @@ impl EventTail {
         Ok(Self { writer: DelimitedWriter::create(&folder.events())?, next: WatchLedgerRequest::default() })
     }
 
+    /// Skips the events before `from_index`.
+    pub(crate) fn starting_at(self, from_index: u64) -> Self {
+        Self { next: WatchLedgerRequest { from_index, after: Vec::new() }, ..self }
+    }
+
     /// The request that resumes after the events so far.
     pub(crate) fn cursor(&self) -> WatchLedgerRequest {
         self.next.clone()
@@ -73,7 +78,7 @@ impl EventTail {
 
     /// Reads until the stream breaks or has reached `index`.
     async fn read_from(&mut self, node: &Node, index: u64) -> anyhow::Result<()> {
-        let mut admin = node.admin();
+        let mut admin = node.admin_api();
         let opening = admin.watch_ledger(self.next.clone());
         let Ok(Ok(answers)) = timeout(limits::ADMIN_DEADLINE, opening).await else { return Ok(()) };
         let mut answers = answers.into_inner();

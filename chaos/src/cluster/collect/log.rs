@@ -3,7 +3,10 @@
 //! During the run, entries are read from whichever node responds, before they are purged. At the
 //! end, every node exports all that it still holds. An index then appears more than once in the
 //! file, and the checker requires its entries to be equal.
+//!
+//! A live drill exports only the entries of its own time, and no node purges those.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
@@ -36,8 +39,12 @@ impl LogFile {
     pub(super) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
         let status = node.status().await.ok_or_else(|| no_response(node.id()))?;
         let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
-        let mut entries = Export::open(node, from_index).await?;
-        while let Some(entry) = entries.next().await? {
+        self.add_range_of(node, from_index..=u64::MAX).await
+    }
+
+    async fn add_range_of(&self, node: &Node, indexes: RangeInclusive<u64>) -> Result<(), ReadError> {
+        let mut entries = Export::open(node, *indexes.start()).await?;
+        while let Some(entry) = entries.next().await?.filter(|entry| entry.log_index <= *indexes.end()) {
             self.add(&entry)?;
         }
         Ok(())
@@ -53,6 +60,8 @@ impl LogFile {
 pub struct LogTail {
     file: LogFile,
     next_index: u64,
+    /// No later entry is exported.
+    last_index: u64,
     /// The error of the last failed read.
     last_error: Option<String>,
 }
@@ -60,7 +69,12 @@ pub struct LogTail {
 impl LogTail {
     #[must_use]
     pub const fn new(file: LogFile) -> Self {
-        Self { file, next_index: 0, last_error: None }
+        Self { file, next_index: 0, last_index: u64::MAX, last_error: None }
+    }
+
+    /// Skips the entries before `next_index`.
+    pub(crate) fn starting_at(self, next_index: u64) -> Self {
+        Self { next_index, ..self }
     }
 
     /// Starts the log of a restored cluster: the old log through `kept_through`, then the entries
@@ -127,6 +141,10 @@ impl LogTail {
     /// # Errors
     /// No node has the next entries, a node fails to export its log, or the file cannot be written.
     pub async fn finish(mut self, cluster: &Cluster, index: u64) -> anyhow::Result<()> {
+        if cluster.live().is_some() {
+            // This log never ends, and the events reach only this far.
+            self.last_index = index;
+        }
         for node in cluster.nodes() {
             if self.next_index > index {
                 break;
@@ -143,7 +161,11 @@ impl LogTail {
             errors.push(format!("the exported log ends before index {next}, but must reach {index}: {error}"));
         }
         for node in cluster.nodes() {
-            match self.file.add_all_of(node).await {
+            let added = match cluster.live() {
+                Some(live) => self.file.add_range_of(node, live.first_index..=index).await,
+                None => self.file.add_all_of(node).await,
+            };
+            match added {
                 Ok(()) => {}
                 Err(ReadError::Node(error)) => errors.push(format!("failed to export a node's log for comparison: {error}")),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
@@ -156,7 +178,7 @@ impl LogTail {
     /// Resumes where the last read ended.
     async fn read_from(&mut self, node: &Node) -> Result<(), ReadError> {
         let mut entries = Export::open(node, self.next_index).await?;
-        while let Some(entry) = entries.next().await? {
+        while let Some(entry) = entries.next().await?.filter(|entry| entry.log_index <= self.last_index) {
             // Accept only the next index: a node must not hide a gap by starting later.
             if entry.log_index > self.next_index && self.next_index > 0 {
                 return Err(ReadError::Node(format!(
@@ -181,7 +203,7 @@ struct Export {
 
 impl Export {
     async fn open(node: &Node, from_index: u64) -> Result<Self, ReadError> {
-        let (mut admin, id) = (node.admin(), node.id());
+        let (mut admin, id) = (node.admin_api(), node.id());
         let opening = admin.export_log(ExportLogRequest { from_index });
         let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
         Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })

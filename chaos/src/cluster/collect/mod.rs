@@ -57,7 +57,7 @@ pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> a
 
 /// Reads as much of the ledger as the node returns. Returns the header, if it arrived.
 async fn read_ledger(node: &Node) -> Option<ScanHeader> {
-    let mut items = node.admin().scan_ledger(ScanLedgerRequest {}).await.ok()?.into_inner();
+    let mut items = node.admin_api().scan_ledger(ScanLedgerRequest {}).await.ok()?.into_inner();
     let Item::Header(header) = items.message().await.ok()??.item? else { return None };
     while let Ok(Some(_)) = items.message().await {}
     Some(header)
@@ -70,7 +70,7 @@ async fn read_ledger(node: &Node) -> Option<ScanHeader> {
 pub async fn scan(node: &Node, folder: &RunFolder) -> anyhow::Result<()> {
     let whole = async {
         let mut writer = DelimitedWriter::create(&folder.scan(node.id()))?;
-        let mut items = node.admin().scan_ledger(ScanLedgerRequest {}).await?.into_inner();
+        let mut items = node.admin_api().scan_ledger(ScanLedgerRequest {}).await?.into_inner();
         while let Some(item) = items.message().await? {
             writer.write(&item)?;
         }

@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
-use crate::history::{Appended, HistoryClosed, Record, Recorder, StatusSample, Text, wire};
+use crate::history::{Appended, HistoryClosed, RealTotals, Record, Recorder, StatusSample, Text, wire};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, IndexDigest, ListDigestsRequest};
 
@@ -70,7 +70,11 @@ pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), Histo
 /// # Errors
 /// The history can no longer be written.
 pub fn record_status(node: u16, status: &GetStatusResponse, recorder: &Recorder) -> Result<(), HistoryClosed> {
-    recorder.record(Record::Status(Box::new(sample(node, status, recorder.now_ns()))))
+    let at_ns = recorder.now_ns();
+    if let Some(totals) = status.real_totals.as_ref().map(wire::totals) {
+        recorder.record(Record::RealTotals(Box::new(RealTotals { at_ns, node, log_index: status.applied_index, totals })))?;
+    }
+    recorder.record(Record::Status(Box::new(sample(node, status, at_ns))))
 }
 
 fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
@@ -90,6 +94,7 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
         totals: status.totals.as_ref().map(wire::totals),
         member: Appended(status.node_id),
         installed_index: Appended(status.installed_snapshot_index),
+        uptime_ms: Appended(status.uptime_ms),
     }
 }
 
@@ -98,7 +103,7 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
 /// # Errors
 /// The history can no longer be written.
 async fn sample_digests(node: &Node, recorder: &Recorder, from_index: u64) -> Result<u64, HistoryClosed> {
-    let mut admin = node.admin();
+    let mut admin = node.admin_api();
     let request = admin.list_digests(ListDigestsRequest { from_index });
     let Ok(Ok(response)) = tokio::time::timeout(limits::STATUS_DEADLINE, request).await else { return Ok(from_index) };
     let digests = response.into_inner().digests;

@@ -30,7 +30,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 12;
+pub const CLEAN_RUNS: u64 = 13;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -42,7 +42,7 @@ pub struct PlantedBug {
     pub breaks: &'static [&'static str],
 }
 
-pub const PLANTED_BUGS: [PlantedBug; 17] = [
+pub const PLANTED_BUGS: [PlantedBug; 18] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -144,11 +144,17 @@ pub const PLANTED_BUGS: [PlantedBug; 17] = [
         breaks: &[Recovery.id()],
     },
     PlantedBug { number: 17, what: "restores without the serial rule", scenario: "lose-majority", breaks: &[Restore.id()] },
+    PlantedBug {
+        number: 18,
+        what: "forgets a payment that has left the cache",
+        scenario: "old-data",
+        breaks: &[Idempotence.id(), Linearizability.id()],
+    },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 12] = [
+const CLEAN_SCENARIOS: [&str; 13] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -161,6 +167,7 @@ const CLEAN_SCENARIOS: [&str; 12] = [
     "casn2024-leader-kill",
     "lose-majority",
     "restore-from-backup",
+    "old-data",
 ];
 
 pub struct Options {

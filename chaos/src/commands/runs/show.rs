@@ -52,6 +52,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     writeln!(text, "verdict   {}", run.headline())?;
     if let Some(verdict) = &run.verdict {
         writeln!(text, "          safety {}\n          objectives {}", verdict.safety_text(), verdict.objectives_text())?;
+        verdict.narrowed.iter().try_for_each(|narrowed| writeln!(text, "narrowed  {narrowed}"))?;
     }
     writeln!(text, "exit      {}", run.exit())?;
     match &run.verdict {

@@ -38,6 +38,7 @@ use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::BackEnd;
 
 pub use dialer::Dialer;
+pub(crate) use dialer::External;
 pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
 pub use namespace::Namespace;
 pub(crate) use tls::{Configs, Connector, Identity, Renewal, Role, client_config};

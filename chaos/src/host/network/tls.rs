@@ -5,26 +5,26 @@
 //! so its owner opens a new one ([`Renewal`]).
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use anyhow::Context as _;
 use futures_util::future::BoxFuture;
 use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::TokioIo;
 use rustls::client::Resumption;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
 use tower_service::Service;
 
 use super::Dialer;
+use super::dialer::authority;
 
 /// The roles in which the tool calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,19 +49,26 @@ impl Role {
 /// The TLS configuration of each role, in the order of [`Role::ALL`].
 pub(crate) type Configs = [Arc<ClientConfig>; Role::ALL.len()];
 
-/// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`.
-pub(crate) fn client_config(authorities: &str, folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
+/// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`,
+/// if there is one.
+pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow::Result<Arc<ClientConfig>> {
     let mut roots = RootCertStore::empty();
     for authority in CertificateDer::pem_slice_iter(authorities.as_bytes()) {
         roots.add(authority?)?;
     }
-    let chain = CertificateDer::pem_file_iter(folder.join("tls.crt"))?.collect::<Result<_, _>>()?;
+    anyhow::ensure!(!roots.is_empty(), "ca.crt holds no certificate");
     #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a drill does not need")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let mut config = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(folder.join("tls.key"))?)?;
+    let builder =
+        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_root_certificates(roots);
+    let mut config = match folder {
+        Some(folder) => {
+            let chain = CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
+            let (chain, key) = (chain.context("reading tls.crt")?, PrivateKeyDer::from_pem_file(folder.join("tls.key")));
+            builder.with_client_auth_cert(chain, key.context("reading tls.key")?).context("using tls.crt with tls.key")?
+        }
+        None => builder.with_no_client_auth(),
+    };
     // Each port speaks only one of the two.
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     // A resumed session would skip the certificates that a drill is meant to test.
@@ -74,6 +81,20 @@ pub(crate) fn client_config(authorities: &str, folder: &Path) -> anyhow::Result<
 pub(crate) struct Identity {
     pub(crate) role: Role,
     pub(crate) configs: watch::Receiver<Configs>,
+    /// The name that the server's certificate must have. `None`: the host of the dialled address.
+    pub(crate) server_name: Option<ServerName<'static>>,
+}
+
+impl Identity {
+    /// For local nodes, whose certificates name the loopback address in every namespace.
+    pub(crate) fn local_admin(configs: watch::Receiver<Configs>) -> Self {
+        Self { role: Role::Admin, configs, server_name: Some(std::net::Ipv4Addr::LOCALHOST.into()) }
+    }
+
+    /// One certificate for every kind of call. It is never renewed.
+    pub(crate) fn fixed(config: &Arc<ClientConfig>, server_name: Option<ServerName<'static>>) -> Self {
+        Self { role: Role::Admin, configs: watch::channel(Role::ALL.map(|_| Arc::clone(config))).1, server_name }
+    }
 }
 
 /// Signal that the tool's certificates were replaced. Without TLS, it never comes.
@@ -118,15 +139,14 @@ impl Connection for Box<dyn Socket> {
 pub(crate) struct Connector(pub(crate) Dialer);
 
 impl Connector {
-    async fn secure(&self, tcp: TcpStream) -> io::Result<Box<dyn Socket>> {
-        let Some(Identity { role, configs }) = &self.0.identity else { return Ok(Box::new(tcp)) };
-        let config = Arc::clone(&configs.borrow()[*role as usize]);
-        Ok(Box::new(TlsConnector::from(config).connect(IpAddr::from(Ipv4Addr::LOCALHOST).into(), tcp).await?))
-    }
-
-    /// Connects, and verifies the server's certificate.
+    /// Connects to `host:port`, and verifies the server's certificate.
     pub(crate) async fn open(&self, address: &str) -> io::Result<Box<dyn Socket>> {
-        self.secure(self.0.connect(address.parse::<SocketAddr>().map_err(io::Error::other)?).await?).await
+        let tcp = self.0.dial(address).await?;
+        let Some(Identity { role, configs, server_name }) = &self.0.identity else { return Ok(Box::new(tcp)) };
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+        let name = server_name.clone().map_or_else(|| ServerName::try_from(host.to_owned()), Ok).map_err(io::Error::other)?;
+        let config = Arc::clone(&configs.borrow()[*role as usize]);
+        Ok(Box::new(TlsConnector::from(config).connect(name, tcp).await?))
     }
 
     /// Whether the server says that it does not trust the CA of the client's certificate. With TLS
@@ -148,7 +168,7 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let (tcp, connector) = (self.0.call(uri), self.clone());
-        Box::pin(async move { connector.secure(tcp.await?.into_inner()).await.map(TokioIo::new) })
+        let connector = self.clone();
+        Box::pin(async move { connector.open(authority(&uri)?).await.map(TokioIo::new) })
     }
 }

@@ -28,7 +28,7 @@ pub struct UndoCommand {
 }
 
 /// Command lines that the caller of `heal` has authorised through a cluster file.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfirmedCommands(BTreeSet<Vec<String>>);
 
 impl ConfirmedCommands {

@@ -1,0 +1,57 @@
+//! The gRPC channel to a node. It adds the drill's id and API key to every call, so that no caller
+//! can forget them and reach the real ledger of a live cluster.
+
+use std::task::{Context, Poll};
+
+use hyper::Request;
+use hyper::header::AUTHORIZATION;
+use tonic::body::Body;
+use tonic::transport::{self, Endpoint};
+use tower_service::Service;
+
+use crate::host::network::{Connector, Dialer, External};
+use crate::limits;
+
+/// The metadata that selects a drill's ledger (`drill_ledger.proto`).
+const DRILL_KEY: &str = "stampede-drill";
+
+#[derive(Debug, Clone)]
+pub struct Channel {
+    inner: transport::Channel,
+    external: External,
+}
+
+/// A channel that connects when it is first used, and again after a break.
+pub(crate) fn channel(address: &str, door: &Dialer) -> Channel {
+    Channel { inner: channel_without_metadata(address, door), external: door.external.clone().unwrap_or_default() }
+}
+
+pub(crate) fn channel_without_metadata(address: &str, door: &Dialer) -> transport::Channel {
+    let mut endpoint = Endpoint::from_shared(format!("http://{address}")).expect("addresses are checked when they are read");
+    if door.external.is_some() {
+        // A machine or a pod can vanish without closing its connections.
+        endpoint =
+            endpoint.http2_keep_alive_interval(limits::KEEP_ALIVE_INTERVAL).keep_alive_timeout(limits::KEEP_ALIVE_TIMEOUT);
+    }
+    endpoint.connect_with_connector_lazy(Connector(door.clone()))
+}
+
+impl Service<Request<Body>> for Channel {
+    type Response = <transport::Channel as Service<Request<Body>>>::Response;
+    type Error = transport::Error;
+    type Future = <transport::Channel as Service<Request<Body>>>::Future;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.inner.poll_ready(context)
+    }
+
+    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
+        if let Some(drill_id) = self.external.drill_id {
+            request.headers_mut().insert(DRILL_KEY, drill_id.into());
+        }
+        if let Some(authorization) = &self.external.authorization {
+            request.headers_mut().insert(AUTHORIZATION, authorization.clone());
+        }
+        self.inner.call(request)
+    }
+}

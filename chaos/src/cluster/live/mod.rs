@@ -1,0 +1,166 @@
+//! Live drills, which run on a cluster with data and customers.
+//!
+//! Each run gets an empty ledger of its own, by sending a new drill id with every call
+//! (`drill_ledger.proto`). A node that predates drill ledgers ignores the id and would write to the
+//! real ledger, so [`survey`] first checks that every node echoes it. `earlier_runs` retries the
+//! requests of earlier drills.
+
+pub(crate) mod earlier_runs;
+
+use std::ops::Range;
+
+use anyhow::{Context, anyhow, bail};
+use futures_util::future::try_join_all;
+use rand::RngExt;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Code, Response, Status};
+
+use super::remote::{ensure_id, ensure_members};
+use super::{ClusterFile, admin_client};
+use crate::client::{GatewaySecrets, NodeAddress, channel, outcome_of_status};
+use crate::history::{LiveFacts, Outcome};
+use crate::limits;
+use crate::proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, GetWebhookSecretRequest, NodeRole};
+
+/// The key of every drill ledger's printed codes. It is published, and makes no valid stamp.
+const PUBLIC_SERIAL_KEY: [u8; 32] = *b"stampede test stamps, not valid.";
+/// Lower ids are reserved, and higher ones would lose digits in many JSON parsers.
+const DRILL_IDS: Range<u64> = 1 << 32..1 << 53;
+/// The feature level that brought drill ledgers.
+const LEVEL_MIN: u32 = 1;
+
+/// The ledger of one live drill.
+pub(super) struct DrillLedger {
+    pub(super) facts: LiveFacts,
+    /// The secret of the drill's own webhook routes.
+    pub(super) gateways: GatewaySecrets,
+}
+
+pub(super) fn public_serial_key() -> String {
+    blake3::Hash::from_bytes(PUBLIC_SERIAL_KEY).to_hex().to_string()
+}
+
+/// Picks a new drill ledger, with reads only. Returns `None` if the cluster cannot have one and the
+/// file has the serial key for a drill of the real ledger.
+///
+/// # Errors
+/// A node does not respond or denies the call, the nodes are not those of the file, or neither kind
+/// of drill is possible.
+pub(super) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLedger>> {
+    #[expect(clippy::disallowed_methods, reason = "a run that repeats a seed needs an empty ledger too")]
+    let drill_id = rand::rng().random_range(DRILL_IDS);
+    let nodes: Vec<NodeAddress> = file.nodes.iter().map(|node| in_drill(&node.address, drill_id)).collect();
+    let statuses = try_join_all(nodes.iter().map(first_status)).await?;
+    if let Some(obstacle) = obstacle(&statuses, drill_id) {
+        return if file.serial_key.is_some() { Ok(None) } else { Err(anyhow!(obstacle)) };
+    }
+    let newest = statuses.iter().max_by_key(|status| status.applied_index).context("the cluster file lists no nodes")?;
+    ensure_members(newest, &nodes.iter().map(|node| node.node.into()).collect())?;
+    let totals = newest.totals.with_context(|| format!("node {} failed to read its ledger: see its log", newest.node_id))?;
+    let clients: Vec<_> = nodes.iter().map(|node| DrillLedgerServiceClient::new(channel(&node.admin, &node.door))).collect();
+    let fetch =
+        |mut client: DrillLedgerServiceClient<_>| async move { client.get_webhook_secret(GetWebhookSecretRequest {}).await };
+    let secret = until_served(&clients, fetch).await.context("fetching the drill's webhook secret")?.secret;
+    Ok(Some(DrillLedger {
+        facts: LiveFacts { drill_id, first_index: newest.applied_index, ledger_time_ms: totals.ledger_time_ms },
+        gateways: GatewaySecrets { midtrans_server_key: secret.clone(), xendit_callback_token: secret },
+    }))
+}
+
+fn in_drill(address: &NodeAddress, drill_id: u64) -> NodeAddress {
+    NodeAddress { door: address.door.in_drill(drill_id), ..address.clone() }
+}
+
+async fn first_status(node: &NodeAddress) -> anyhow::Result<GetStatusResponse> {
+    let fetch = |mut admin: super::AdminApi| async move { admin.get_status(GetStatusRequest {}).await };
+    let status = until_served(&[admin_client(&node.admin, &node.door)], fetch).await.map_err(|error| {
+        let NodeAddress { node, admin, .. } = node;
+        anyhow!("failed to get the status of node {node} at {admin}: {error:#}; check its address, tls_dir, tls_name and api_key_file")
+    })?;
+    ensure_id(node.node, &status)?;
+    Ok(status)
+}
+
+/// The reason why the cluster cannot have a drill ledger, with the next step.
+fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
+    if let Some(old) = statuses.iter().find(|status| status.drill_id != drill_id) {
+        return Some(format!(
+            "node {} (version {}) has no drill ledgers, so a drill would write to the real ledger: \
+             upgrade every node, then run `stampede upgrade finalize`",
+            old.node_id, old.version
+        ));
+    }
+    if statuses.iter().all(|status| status.role() == NodeRole::Uninitialized) {
+        return Some("the cluster is not formed: run `stampede init`".to_owned());
+    }
+    let level = statuses.iter().map(|status| status.level).max().unwrap_or_default();
+    (level < LEVEL_MIN).then(|| {
+        format!("the cluster is at feature level {level}, but a live drill needs {LEVEL_MIN}: run `stampede upgrade finalize`")
+    })
+}
+
+/// Sends an idempotent call through each client in turn, until it succeeds or is refused.
+///
+/// # Errors
+/// Neither happens within [`limits::READY_DEADLINE`], or TLS fails.
+async fn until_answered<C: Clone, T, F: Future<Output = Result<Response<T>, Status>>>(
+    clients: &[C],
+    call: impl Fn(C) -> F,
+) -> anyhow::Result<Result<T, Status>> {
+    let end = Instant::now() + limits::READY_DEADLINE;
+    for client in clients.iter().cycle() {
+        let failure = match timeout(limits::ADMIN_DEADLINE, call(client.clone())).await {
+            Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
+            Ok(Err(status)) if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) => return Ok(Err(status)),
+            Ok(Err(status)) => status,
+            Err(_) => Status::new(Code::DeadlineExceeded, "no response"),
+        };
+        let causes = || std::iter::successors(std::error::Error::source(&failure), |cause| cause.source());
+        let is_tls = |cause: &(dyn std::error::Error + 'static)| {
+            cause
+                .downcast_ref::<std::io::Error>()
+                .and_then(|error| error.get_ref())
+                .is_some_and(|inner| inner.is::<rustls::Error>())
+        };
+        if Instant::now() >= end || causes().any(is_tls) {
+            bail!(causes().last().map_or_else(|| failure.message().to_owned(), ToString::to_string));
+        }
+        sleep(limits::LIVE_RETRY_PAUSE).await;
+    }
+    bail!("the cluster file lists no nodes")
+}
+
+/// As [`until_answered`], but a refusal is an error too.
+async fn until_served<C: Clone, T, F: Future<Output = Result<Response<T>, Status>>>(
+    clients: &[C],
+    call: impl Fn(C) -> F,
+) -> anyhow::Result<T> {
+    until_answered(clients, call).await?.map_err(|refusal| anyhow!("{}", refusal.message()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn obstacle_names_the_next_step() {
+        let status = |drill_id, role: NodeRole, level| GetStatusResponse {
+            node_id: 2,
+            drill_id,
+            role: role.into(),
+            level,
+            ..GetStatusResponse::default()
+        };
+        let (ready, unformed) = (status(7, NodeRole::Leader, 1), status(7, NodeRole::Uninitialized, 0));
+        assert_eq!(obstacle(&[ready.clone(), status(7, NodeRole::Follower, 0)], 7), None, "a follower may lag");
+        for (statuses, expected) in [
+            (vec![ready, status(0, NodeRole::Follower, 0)], "upgrade every node"),
+            (vec![unformed.clone(), unformed], "run `stampede init`"),
+            (vec![status(7, NodeRole::Leader, 0)], "feature level 0, but a live drill needs 1"),
+        ] {
+            let obstacle = obstacle(&statuses, 7).unwrap();
+            assert!(obstacle.contains(expected), "{obstacle}");
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! What a live drill records beyond other runs: where its ledger began, the real ledger's totals,
+//! and its retries of earlier drills' requests.
+
+use std::io;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::{LedgerTotals, RunFolder};
+
+/// `live` in `run.json`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LiveFacts {
+    /// The id of the run's own ledger.
+    pub drill_id: u64,
+    /// An index that was applied before the run's first write. The exported log begins with it.
+    pub first_index: u64,
+    /// The ledger's clock at that index.
+    pub ledger_time_ms: i64,
+}
+
+/// The totals of the real ledger, as one node reported them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RealTotals {
+    pub at_ns: u64,
+    pub node: u16,
+    pub log_index: u64,
+    pub totals: LedgerTotals,
+}
+
+/// An earlier drill of the same cluster, whose requests this run sent again.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierRun {
+    pub drill_id: u64,
+    /// The fingerprint of its first answers, as it registered it at its end.
+    pub registered: String,
+    /// The same fingerprint, from the records that its ledger has now.
+    pub found: String,
+    pub retried: Vec<Retried>,
+}
+
+/// A request, with its first answer and the answer to its retry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retried {
+    pub request: String,
+    pub first: String,
+    pub again: String,
+}
+
+impl EarlierRun {
+    fn path(folder: &RunFolder) -> PathBuf {
+        folder.root().join("earlier-runs.json")
+    }
+
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_all(runs: &[Self], folder: &RunFolder) -> io::Result<()> {
+        std::fs::write(Self::path(folder), serde_json::to_string_pretty(runs)?)
+    }
+
+    /// # Errors
+    /// The file is missing or damaged.
+    pub fn read_all(folder: &RunFolder) -> io::Result<Vec<Self>> {
+        Ok(serde_json::from_slice(&std::fs::read(Self::path(folder))?)?)
+    }
+}
