@@ -103,6 +103,29 @@ fn kill_during_leadership_transfer_loses_nothing() {
 }
 
 #[test]
+fn prefilled_requests_are_replayed_after_a_restart() {
+    let _machine = shared();
+    let scenario = BASE.replace("[traffic]", "[traffic]\nprefill = 300");
+    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
+    let scenario = format!("{scenario}\n[phases]\nwarm_up = '1s'\nfaults = '4s'\nsettle = '2s'\n{faults}");
+    let (_evidence, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
+    let (mut prefilled, mut retried, mut is_prefill) = (std::collections::BTreeSet::new(), 0, true);
+    for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
+        match record.unwrap() {
+            Record::Phase { .. } => is_prefill = false,
+            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) if is_prefill => {
+                prefilled.insert(payment);
+            }
+            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => {
+                retried += u32::from(prefilled.contains(&payment));
+            }
+            _ => {}
+        }
+    }
+    assert!(prefilled.len() == 300 && retried > 0, "{} prefilled, {retried} retried", prefilled.len());
+}
+
+#[test]
 fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
     let _machine = shared();
     let faults = r#"

@@ -9,6 +9,7 @@ mod history;
 mod incidents;
 mod ledger;
 mod lists;
+mod live;
 mod lost_disks;
 mod notices;
 mod objectives;

@@ -1,5 +1,7 @@
 //! Drills of an external cluster: three real local nodes, which the tool controls through commands.
 
+mod live;
+
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -88,10 +90,18 @@ election_timeout_max = "800ms"
 const CONTROL: &str = r#"
 cd "$(dirname "$0")"
 case $1 in
-    start)
+    start) [ -e supervised ] || sh control launch $2 ;;
+    launch)
         setsid PROGRAM node --config node-$2.toml >> node-$2.log 2>&1 &
         echo $! > node-$2.pid ;;
-    kill) kill -KILL "$(cat node-$2.pid)" ;;
+    kill)
+        kill -KILL "$(cat node-$2.pid)"
+        # A supervisor restarts the node before a slow command, such as ssh, has returned.
+        if [ -e supervised ]; then
+            while grep -Eqs '^State:[[:space:]]+[^Z[:space:]]' /proc/"$(cat node-$2.pid)"/task/*/status; do sleep 0.02; done
+            sh control launch $2
+            sleep 1
+        fi ;;
     pause) kill -STOP "$(cat node-$2.pid)" ;;
     resume) kill -CONT "$(cat node-$2.pid)" ;;
     cut) touch cut-$2-$3 && echo $2-$3 >> cut.log ;;
@@ -108,14 +118,26 @@ struct ExternalCluster {
 
 impl ExternalCluster {
     fn start() -> Self {
-        let node = node_program();
+        let found = Self::configure(node_program().to_str().unwrap(), "");
+        found.launch();
+        found
+    }
+
+    fn launch(&self) {
+        for node in 1..=3 {
+            self.control("launch", node);
+        }
+    }
+
+    /// `program` is the shell command of a node. `settings` continues its table `[raft]`.
+    fn configure(program: &str, settings: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
         let write = |name: &str, text: &str| std::fs::write(root.join(name), text).unwrap();
         write("serial.key", &format!("{}\n", "5a".repeat(32)));
         write("midtrans.keys", "a-server-key\n");
         write("xendit.tokens", "a-callback-token\n");
-        write("control", &CONTROL.replace("PROGRAM", node.to_str().unwrap()));
+        write("control", &CONTROL.replace("PROGRAM", program));
         let ports = free_ports();
         let [client, peer, admin, metrics, webhook] = [0, 1, 2, 3, 4];
         let at = |node: usize, what: usize| format!("127.0.0.1:{}", ports[(node - 1) * 5 + what]);
@@ -144,7 +166,7 @@ impl ExternalCluster {
                     "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n\n[cluster]\nname = \"found\"\nmembers = [{members}]\n\n\
                      [listen]\nclient = \"{client}\"\npeer = \"{peer}\"\nadmin = \"{admin}\"\nmetrics = \"{metrics}\"\n\
                      webhook = \"{webhook}\"\n\n[serials]\nkey_file = \"serial.key\"\n\n[gateways]\n\
-                     midtrans_keys_file = \"midtrans.keys\"\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}"
+                     midtrans_keys_file = \"midtrans.keys\"\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}{settings}"
                 ),
             );
             let control = root.join("control");
@@ -155,11 +177,7 @@ impl ExternalCluster {
             );
         }
         write("cluster.toml", &cluster);
-        let found = Self { root, _relays: relays, _folder: folder };
-        for node in 1..=3 {
-            found.control("start", node);
-        }
-        found
+        Self { root, _relays: relays, _folder: folder }
     }
 
     fn control(&self, what: &str, node: u16) {
@@ -258,8 +276,10 @@ fn external_cluster_is_drilled_and_keeps_running() {
     assert_eq!((started, ready, exited), (4, 4, 1), "three were found, and one was killed and started again");
 
     let again = found.run(["6s", "2s"], "again").output().unwrap();
-    assert_eq!(again.status.code(), Some(3), "{}", text(&again));
-    assert!(text(&again).contains("series EM1 of the scenario already exists: the checker needs the whole history"));
+    assert_eq!(verdict::broken(&found.root.join("again")), Vec::<String>::new(), "{}", text(&again));
+    let live = RunFacts::read(&RunFolder::open(&found.root.join("again")).unwrap()).unwrap();
+    assert!(facts.live.is_none() && facts.serial_key == "5a".repeat(32), "an unformed cluster is drilled in its real ledger");
+    assert!(live.live.is_some() && live.serial_key != facts.serial_key, "a formed one gets a live drill");
     assert!(found.runs());
 }
 

@@ -1,0 +1,244 @@
+//! Live drills of a cluster that holds data and serves a customer.
+
+use std::sync::atomic::AtomicBool;
+
+use serde_json::Value;
+use stampede_chaos::checks::verdict::{Ruling, Verdict};
+use stampede_chaos::history::{EarlierRun, LedgerTotals};
+
+use super::*;
+
+/// The log is purged every few seconds, and a node that was down needs a snapshot.
+const SHORT_LOG: &str = "snapshot_after_entries = 30\nentries_kept_after_snapshot = 10\n";
+const TLS: &str = "[security]\ntls_dir = \"certs/localhost\"\n";
+/// Purchases before the first drill.
+const OLD_PURCHASES: u64 = 25;
+
+/// A formed cluster with TLS, roles and real orders, and a cluster file without any of its secrets.
+struct LiveCluster(ExternalCluster);
+
+impl LiveCluster {
+    fn start(program: &str) -> Self {
+        let live = Self(ExternalCluster::configure(program, &format!("{SHORT_LOG}{TLS}")));
+        for arguments in ["create-ca found", "create-node localhost", "create-client admin ops", "create-client drill weekly"] {
+            let mut command = Command::new(node_program());
+            let output = command.arg("cert").args(arguments.split(' ')).current_dir(&live.0.root).output().unwrap();
+            assert!(output.status.success(), "{}", text(&output));
+        }
+        live.edit_file(|file| {
+            let (_, rest) = file.split_once("[commands]").unwrap();
+            format!("tls_dir = \"certs/drill-weekly\"\n[commands]{}", rest.replace("127.0.0.1", "localhost"))
+        });
+        live.0.launch();
+        until("the nodes respond", || live.try_cli("status").status.success());
+        live.cli("init");
+        live.cli("series open EM1 --capacity 100000");
+        (0..OLD_PURCHASES).for_each(|_| live.buy());
+        live
+    }
+
+    fn edit_file(&self, edit: impl FnOnce(&str) -> String) {
+        let path = self.0.root.join("cluster.toml");
+        std::fs::write(&path, edit(&std::fs::read_to_string(&path).unwrap())).unwrap();
+    }
+
+    fn try_cli(&self, arguments: &str) -> Output {
+        let config = |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
+        let configs = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap());
+        let addresses = |port: &str| {
+            let addresses = configs.each_ref().map(|config| config["listen"][port].as_str().unwrap());
+            addresses.join(",").replace("127.0.0.1", "localhost")
+        };
+        let mut command = Command::new(node_program());
+        command.args(arguments.split(' ')).args(["--server", &addresses("client"), "--admin", &addresses("admin")]);
+        command.args(["--context", "none", "--tls-dir", "certs/admin-ops", "--timeout", "60s", "--output", "json"]);
+        command.current_dir(&self.0.root).output().unwrap()
+    }
+
+    fn cli(&self, arguments: &str) -> Value {
+        let output = self.try_cli(arguments);
+        assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    /// Buys two stamps.
+    fn buy(&self) {
+        let order = self.cli("order place --series EM1 --quantity 2");
+        self.cli(&format!("order pay {} --gateway manual --amount-idr 20000", order["order_id"].as_str().unwrap()));
+    }
+
+    fn drill(&self, scenario: &str, name: &str) -> (PathBuf, Output) {
+        (self.0.root.join(name), self.0.run_scenario(scenario, name).output().unwrap())
+    }
+
+    fn drill_safely(&self, scenario: &str, name: &str) -> PathBuf {
+        let (run, output) = self.drill(scenario, name);
+        assert!(run.join("run.json").exists(), "{}", text(&output));
+        assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
+        assert!(text(&output).contains("narrowed    V13: "), "{}", text(&output));
+        run
+    }
+
+    /// Returns the result of `work`, and the number of purchases that a customer made meanwhile.
+    fn with_customer<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
+        let is_done = AtomicBool::new(false);
+        std::thread::scope(|scope| {
+            let purchases = || std::iter::repeat_with(|| self.buy()).position(|()| is_done.load(Ordering::Relaxed));
+            let customer = scope.spawn(purchases);
+            let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work));
+            is_done.store(true, Ordering::Relaxed);
+            (result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)), customer.join().unwrap().unwrap() as u64 + 1)
+        })
+    }
+}
+
+/// The traffic of [`SHORT`] with other faults, in a fault phase of this length.
+fn scenario(length: &str, faults: &str) -> String {
+    format!("{}{faults}", SHORT.split_once("[[faults.at]]").unwrap().0.replace("FAULTS", length))
+}
+
+fn records(run: &Path) -> impl Iterator<Item = Record> {
+    HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
+}
+
+fn verdict_of(run: &Path) -> Verdict {
+    serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
+}
+
+fn assert_has_none_of(secrets: &[&str], folder: &Path) {
+    for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            assert_has_none_of(secrets, &path);
+        } else {
+            let content = String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned();
+            assert!(secrets.iter().all(|secret| !content.contains(secret)), "{} holds a secret", path.display());
+        }
+    }
+}
+
+#[test]
+fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
+    let _machine = shared();
+    let live = LiveCluster::start(node_program().to_str().unwrap());
+    let faults = SHORT.replace("FAULTS", "7s").replace("PAUSE", "2s");
+    let ([first, second], purchases) = live.with_customer(|| {
+        let first = live.drill_safely(&faults, "first");
+        std::fs::write(live.0.root.join("supervised"), "").unwrap();
+        [first, live.drill_safely(&faults.replace("pause-leader", "isolate-leader"), "second")]
+    });
+    let first_sample = records(&first).find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
+    assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
+    let ids = [&first, &second].map(|run| verdict_of(run).drill_id.unwrap());
+    assert_ne!(ids[0], ids[1], "the seed was the same");
+    assert!(verdict_of(&second).narrowed.iter().any(|narrowed| narrowed.checks == ["V26"]), "the customer was seen");
+
+    // The third drill has an API key, and dials addresses that the certificates do not name.
+    live.cli("key create drill cron --file drill.key");
+    std::fs::create_dir(live.0.root.join("trust")).unwrap();
+    std::fs::copy(live.0.root.join("certs/ca.crt"), live.0.root.join("trust/ca.crt")).unwrap();
+    live.edit_file(|file| {
+        file.replace("certs/drill-weekly\"", "trust\"\napi_key_file = \"drill.key\"").replace("localhost", "127.0.0.1")
+    });
+    let (_, refused) = live.drill(&scenario("1s", ""), "wrong-name");
+    assert_eq!(refused.status.code(), Some(3), "{}", text(&refused));
+    assert!(text(&refused).contains("certificate not valid for name"), "{}", text(&refused));
+    live.edit_file(|file| file.replace("variables =", "tls_name = \"localhost\"\nvariables ="));
+    let third = live.drill_safely(&scenario("1s", ""), "third");
+
+    let earlier = EarlierRun::read_all(&RunFolder::open(&third).unwrap()).unwrap();
+    assert_eq!(earlier.iter().map(|run| (run.drill_id, run.retried.len())).collect::<Vec<_>>(), [(ids[1], 100), (ids[0], 100)]);
+    let real =
+        records(&third).filter_map(|record| if let Record::RealTotals(real) = record { Some(real.totals) } else { None });
+    let orders = OLD_PURCHASES + purchases;
+    let paid_idr = i64::try_from(orders).unwrap() * 20_000;
+    let expected = LedgerTotals {
+        orders_issued: orders,
+        serials_issued: 2 * orders,
+        payments_applied: orders,
+        received_idr: paid_idr,
+        issued_value_idr: paid_idr,
+        ..LedgerTotals::default()
+    };
+    assert_eq!(real.last(), Some(expected));
+    assert_eq!(live.cli("check invariants")["violations"], serde_json::json!([]));
+    let api_key = std::fs::read_to_string(live.0.root.join("drill.key")).unwrap();
+    for run in [first, second, third] {
+        assert_has_none_of(&[&"5a".repeat(32), "a-server-key", "a-callback-token", "PRIVATE KEY", api_key.trim()], &run);
+    }
+}
+
+#[test]
+fn cluster_without_drill_ledgers_is_refused_before_any_write() {
+    let _machine = shared();
+    let found = ExternalCluster::configure(&format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()), "");
+    found.launch();
+    let path = found.root.join("cluster.toml");
+    let with_secrets = std::fs::read_to_string(&path).unwrap();
+    let without_secrets = &with_secrets[with_secrets.find("[commands]").unwrap()..];
+    let drill = |file: &str, name: &str| {
+        std::fs::write(&path, file).unwrap();
+        found.run_scenario(&scenario("1s", ""), name).output().unwrap()
+    };
+    let assert_refused = |output: Output, expected: &str| {
+        assert!(output.status.code() == Some(3) && text(&output).contains(expected), "{}", text(&output));
+    };
+    assert_refused(drill(without_secrets, "unformed"), "the cluster is not formed: run `stampede init`");
+    // This drill needs an empty ledger, so the refused one wrote nothing.
+    let output = drill(&with_secrets, "real");
+    assert_eq!(verdict::broken(&found.root.join("real")), Vec::<String>::new(), "{}", text(&output));
+    assert_refused(
+        drill(without_secrets, "level-0"),
+        "feature level 0, but a live drill needs 1: run `stampede upgrade finalize`",
+    );
+    assert_refused(drill(&with_secrets, "used"), "series EM1 of the scenario already exists");
+}
+
+/// Drills a cluster with real orders, whose nodes have the bug. One of `ids` must be violated.
+fn finds_planted_bug(bug: u8, scenario: &str, ids: &[&str]) {
+    let _machine = shared();
+    let program = std::env::var("STAMPEDE_PLANTED_BINARY").expect("`make planted-bugs` sets STAMPEDE_PLANTED_BINARY");
+    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG={bug} {program}"));
+    let (run, output) = live.drill(scenario, "run");
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+    let verdict = verdict_of(&run);
+    let violated: Vec<&str> =
+        verdict.invariants.iter().filter(|it| it.safety_violations() > 0).map(|it| it.id.as_str()).collect();
+    eprintln!("planted bug {bug} was found by {}", violated.join(" "));
+    assert!(verdict.drill_id.is_some() && verdict.safety == Some(Ruling::Violated), "{}", text(&output));
+    assert!(ids.iter().any(|id| violated.contains(id)), "{}", text(&output));
+}
+
+#[test]
+#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
+fn planted_bug_1_is_found() {
+    let faults = "[faults]\nat = [{ kind = 'isolate-leader', at = '100ms', lasts = '3s' }]";
+    finds_planted_bug(1, &scenario("5s", faults), &["V1", "V11"]);
+}
+
+#[test]
+#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
+fn planted_bug_2_is_found() {
+    let faults = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '4s' }]\n[required]\nsnapshot_installs = 1";
+    finds_planted_bug(2, &scenario("7s", faults), &["V2", "V4", "V13"]);
+}
+
+#[test]
+#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
+fn planted_bug_3_is_found() {
+    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '2s', lasts = '200ms' }]";
+    finds_planted_bug(3, &scenario("4s", faults), &["V1", "V7", "V8", "V13"]);
+}
+
+#[test]
+#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
+fn planted_bug_18_is_found_in_the_requests_of_an_earlier_drill() {
+    let _machine = shared();
+    let program = std::env::var("STAMPEDE_PLANTED_BINARY").expect("`make planted-bugs` sets STAMPEDE_PLANTED_BINARY");
+    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {program}"));
+    // Bug 17 affects only restores, so the nodes are sound until the second drill restarts them.
+    live.drill_safely(&scenario("1s", ""), "sound");
+    std::fs::write(live.0.root.join("bug"), "18").unwrap();
+    let (run, output) =
+        live.drill(&scenario("3s", "[faults]\nat = [{ kind = 'kill-all', at = '100ms', lasts = '200ms' }]"), "run");
+    assert!(verdict_of(&run).invariants.iter().any(|it| it.id == "V27" && it.violations > 0), "{}", text(&output));
+}
