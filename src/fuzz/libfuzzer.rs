@@ -13,8 +13,9 @@ const INPUT_TIMEOUT: Duration = Duration::from_secs(20);
 const INPUT_BYTES_MAX: usize = 16 * 1024;
 /// The longest word that libFuzzer accepts in a dictionary.
 const WORD_BYTES_MAX: usize = 64;
-/// Numbers at the limits of their types, which mutations of text rarely produce.
-const NUMBERS: [&str; 6] = ["4294967295", "9223372036854775807", "18446744073709551615", "1e308", "-1", "0.5"];
+/// Numbers at the limits of their types and JSON escapes, which mutations rarely produce.
+const RARE_WORDS: [&str; 8] =
+    ["4294967295", "9223372036854775807", "18446744073709551615", "1e308", "-1", "0.5", r"\\n", r"\\u001b"];
 
 static PROPERTY: OnceLock<fn(&[u8])> = OnceLock::new();
 static INPUTS: AtomicU64 = AtomicU64::new(0);
@@ -53,7 +54,7 @@ fn watch_for_hangs() {
 fn dictionary(seeds: &[Vec<u8>]) -> String {
     let texts = seeds.iter().filter_map(|seed| str::from_utf8(seed).ok());
     let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c)));
-    let words: BTreeSet<&str> = words.filter(|word| (2..=WORD_BYTES_MAX).contains(&word.len())).chain(NUMBERS).collect();
+    let words: BTreeSet<&str> = words.filter(|word| (2..=WORD_BYTES_MAX).contains(&word.len())).chain(RARE_WORDS).collect();
     words.iter().map(|word| format!("\"{word}\"\n")).collect()
 }
 

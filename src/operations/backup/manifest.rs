@@ -158,6 +158,10 @@ impl Backup {
             return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
         }
         let manifest: Manifest = decode_versioned(&what, bytes)?;
+        // Messages show the names.
+        if manifest.files.iter().any(|file| file.name.contains(char::is_control)) {
+            return Err(damaged(format!("{what} has a control character in a file name")));
+        }
         match manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
             Some(file) => Err(damaged(format!("{what} has an invalid hash for {}", file.name))),
             None => Ok(Self { id: id.to_owned(), manifest }),
@@ -234,6 +238,16 @@ mod tests {
     fn deeply_nested_manifest_is_refused() {
         let nested = sample().to_string().replace("[[1]]", &("[".repeat(100_000) + &"]".repeat(100_000)));
         assert!(decode(nested.as_bytes()).unwrap_err().message.contains("is unreadable"));
+    }
+
+    #[test]
+    fn control_character_in_a_file_name_never_reaches_a_terminal() {
+        for (name, hash) in [("000\u{7f}017.sst", "x".to_owned()), ("\u{1b}[2J", hash_of(b""))] {
+            let mut manifest = sample();
+            manifest["files"][0] = json!({"name": name, "size_bytes": 1, "blake3": hash});
+            let why = decode(manifest.to_string().as_bytes()).unwrap_err().message;
+            assert!(why.ends_with("has a control character in a file name"), "{why:?}");
+        }
     }
 
     #[test]
