@@ -406,7 +406,9 @@ mod tests {
                 result.inspect_err(|why| crate::fuzz::assert_discreet(why, &[])).is_ok()
             };
             if check(input) {
-                assert!(input.lines().flatten().all(|line| render_line(&parse_record(&line).unwrap()).unwrap() == line));
+                assert!(
+                    input.lines().map(Result::unwrap).all(|line| render_line(&parse_record(&line).unwrap()).unwrap() == line)
+                );
             }
             let Ok(mut record) = crate::storage::codec::decode_audit_record(input) else { return };
             let line = render_line(input).unwrap();
