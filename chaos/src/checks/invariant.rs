@@ -70,7 +70,7 @@ invariants! {
      fee is no part of the price. Money that went back pays the refund that is due or voids unused \
      stamps, and what the buyer has beyond the payment is recorded as a loss.";
 
-    MoneyBalances, "V6", "money adds up: received + lost = issued + fees + held + refund due + refunded + reversed",
+    MoneyBalances, "V6", "money adds up: received + lost = issued + fees + held + refunds + reversed",
     "The totals in every status sample and final scan balance, and equal those of the replayed log \
      at the same index, which balance at every index. \
      The totals of a scan also equal the sums over its records.";

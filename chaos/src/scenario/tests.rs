@@ -326,3 +326,16 @@ fn tls_changes_nothing_else_and_is_refused_where_it_cannot_work() {
     let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", "")).unwrap_err().to_string();
     assert!(rotation.contains("rotate-certificates needs cluster.tls"), "{rotation}");
 }
+
+#[test]
+fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
+    let refusal = |name: &str, change: fn(&mut Traffic)| {
+        let (mut scenario, _) = Scenario::load(name).unwrap();
+        change(&mut scenario.traffic);
+        check::check(&scenario).unwrap_err().to_string()
+    };
+    let add_fees = |traffic: &mut Traffic| traffic.shares.fee = traffic.shares.void;
+    assert!(refusal("rolling-upgrade", add_fees).contains("shares.fee cannot be combined with an upgrade"));
+    assert!(refusal("lose-majority", add_fees).contains("with a disaster"));
+    assert!(refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs"));
+}

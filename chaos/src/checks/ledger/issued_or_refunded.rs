@@ -30,6 +30,11 @@ struct Observations<'a> {
 }
 
 impl<'a> Observations<'a> {
+    fn new(mistakes: &'a Mistakes<'a>, revocable: &'a Set<OrderId>) -> Self {
+        let (outcomes, applied, refunds, voided, stamped) = Default::default();
+        Self { mistakes, revocable, outcomes, applied, refunds, voided, stamped }
+    }
+
     fn payment_key(&self, name: &'a PaymentName, recorded: Place) -> Key<'a> {
         (name, self.mistakes.is_entry(recorded).then_some(recorded))
     }
@@ -209,8 +214,7 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let (outcomes, applied) = (case.lot.map(), case.lot.map());
-    let (mistakes, revocable, (refunds, voided, stamped)) = (&case.mistakes, &case.revocable, Default::default());
-    let mut seen = Observations { mistakes, revocable, outcomes, applied, refunds, voided, stamped };
+    let mut seen = Observations { outcomes, applied, ..Observations::new(&case.mistakes, &case.revocable) };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {

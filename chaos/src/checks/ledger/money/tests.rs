@@ -25,6 +25,11 @@ fn totals(n: u32) -> LedgerTotals {
         held_idr: idr(15),
         refund_due_idr: idr(16),
         refunded_idr: idr(17),
+        fees_idr: idr(18),
+        reversed_idr: idr(19),
+        lost_idr: idr(20),
+        reversals: count(21),
+        corrections: count(22),
         // The version is the same for all shards, and is not summed.
         policy_version: 0,
     }
@@ -58,7 +63,7 @@ fn shard_totals_match_its_records() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let named = |id: u8, state| OrderSeen { order: [id; 16], paid_by: Some(name(&id.to_string())), ..order(state) };
     let orders = [AwaitingPayment, Cancelled, Expired, Issued, Voided].map(|state| named(state as u8, state));
-    let paid = |id: u8, outcome| PaymentSeen { payment: name(&id.to_string()), ..payment(outcome) };
+    let paid = |id: u8, outcome| PaymentSeen { payment: name(&id.to_string()), order: [id; 16], ..payment(outcome) };
     let payments = [paid(Issued as u8, Applied), paid(Voided as u8, Applied), paid(7, AlreadyPaid)];
     let settled = SettlementSeen { reference: "back".into(), place: at(7), settled_at_ms: 70 };
     let void = RefundSeen {
@@ -89,7 +94,7 @@ fn shard_totals_match_its_records() {
         held_idr: AMOUNT_IDR - 22_500,
         refund_due_idr: AMOUNT_IDR,
         refunded_idr: 22_500,
-        policy_version: 0,
+        ..LedgerTotals::default()
     };
     assert_eq!(count(&records), expected);
 }
