@@ -47,6 +47,8 @@ struct Call<'a> {
     outcome: Option<&'a Outcome>,
     /// Identifies an order's request body, a payment's name or a stamp's document.
     number: usize,
+    /// The outcome of its payment, from its own response or else from that of a repeat.
+    reported: Option<PaymentOutcome>,
     /// A restored cluster responded, so a gap may have taken the stamps that an order reserved.
     is_after_restore: bool,
 }
@@ -136,7 +138,12 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
             request => number_of(&mut bodies, request),
         };
         let returned_ns = answer.map_or(u64::MAX, |answer| answer.at_ns);
-        calls.push(Call { op, invoked_ns: op.invoke.at_ns, returned_ns, outcome, number, is_after_restore: false });
+        let reported = if let Some(Outcome::Written(written)) = outcome { written.answer.payment_outcome() } else { None };
+        calls.push(Call { op, invoked_ns: op.invoke.at_ns, returned_ns, outcome, number, reported, is_after_restore: false });
+    }
+    let outcomes: Map<usize, PaymentOutcome> = calls.iter().filter_map(|call| Some((call.number, call.reported?))).collect();
+    for call in calls.iter_mut().filter(|call| call.outcome.is_none()) {
+        call.reported = outcomes.get(&call.number).copied();
     }
     calls
 }
@@ -326,16 +333,16 @@ fn pay(mut state: State, call: &Call) -> Option<State> {
     let outcome = match state.payments.iter().find(|(number, _)| *number == call.number) {
         Some((_, outcome)) => *outcome,
         None => {
-            let outcome = match (state.order, seen) {
+            let outcome = match (state.order, call.reported) {
                 (None, _) => PaymentOutcome::OrderUnknown,
                 (Some(OrderState::Cancelled), _) => PaymentOutcome::OrderCancelled,
                 (Some(OrderState::Voided), _) => PaymentOutcome::OrderVoided,
                 (Some(OrderState::Issued), _) => PaymentOutcome::AlreadyPaid,
                 // This state does not track amount or stock, so trust a response that depends on
                 // them.
-                (_, Some((PaymentOutcome::WrongAmount, _))) => PaymentOutcome::WrongAmount,
-                (Some(OrderState::Expired), Some((PaymentOutcome::NoStock, _))) => PaymentOutcome::NoStock,
-                (_, Some((PaymentOutcome::NoStock, _))) if call.is_after_restore => PaymentOutcome::NoStock,
+                (_, Some(PaymentOutcome::WrongAmount)) => PaymentOutcome::WrongAmount,
+                (Some(OrderState::Expired), Some(PaymentOutcome::NoStock)) => PaymentOutcome::NoStock,
+                (_, Some(PaymentOutcome::NoStock)) if call.is_after_restore => PaymentOutcome::NoStock,
                 _ => PaymentOutcome::Applied,
             };
             state.payments.push((call.number, outcome));

@@ -1,8 +1,8 @@
 //! Tests of the linearizability search.
 
 use super::*;
-use crate::checks::fixtures::{FIRST_NUMBER, ORDER, call, order, pay, place, read, refused, serials, unknown, written};
-use crate::history::{OrderSeen, SerialsSeen};
+use crate::checks::fixtures::{FIRST_NUMBER, ORDER, call, name, order, pay, place, read, refused, serials, unknown, written};
+use crate::history::{OrderSeen, ReversalEffect, ReversalKind, ReversedAmount, SerialsSeen};
 
 type Called = (Request, Outcome);
 
@@ -183,6 +183,32 @@ fn unknown_call_takes_effect_after_sending_or_never() {
     let mut forged = in_turn(&[placed(), sent, seen(OrderState::Issued, 0)]);
     forged[1].invoke.purpose = Purpose::Forged;
     assert_eq!(explained(&forged), Some(false), "a forged notification issues nothing");
+}
+
+#[test]
+fn unknown_payment_has_the_outcome_that_its_repeat_reports() {
+    let (sent, repeated) = ((pay("two"), unknown()), noticed("two", PaymentOutcome::WrongAmount));
+    assert_eq!(explained(&in_turn(&[placed(), sent, issued(), repeated.clone()])), Some(true));
+    assert_eq!(explained(&in_turn(&[placed(), issued(), repeated])), Some(false), "it would be a second payment");
+}
+
+#[test]
+fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
+    let (kind, amount) = (ReversalKind::Chargeback, ReversedAmount::Rest);
+    let reversed = |stamps_voided| {
+        let effect = ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided, loss_idr: 0 };
+        let request = Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+        (request, written(1, WriteAnswer::ReversalNoticed(effect)))
+    };
+    for (called, expected) in [
+        (vec![placed(), issued(), reversed(3), seen(OrderState::Voided, 0)], true),
+        (vec![placed(), issued(), reversed(1), seen(OrderState::Issued, 0)], true),
+        (vec![placed(), issued(), reversed(0), seen(OrderState::Voided, 0)], false),
+        (vec![placed(), issued(), seen(OrderState::Voided, 0), reversed(3)], false),
+        (vec![placed(), issued(), stamped(1, FIRST_NUMBER), reversed(2), seen(OrderState::Voided, 1)], false),
+    ] {
+        assert_eq!(explained(&in_turn(&called)), Some(expected), "{called:?}");
+    }
 }
 
 #[test]
