@@ -158,14 +158,23 @@ impl Backup {
             return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
         }
         let manifest: Manifest = decode_versioned(&what, bytes)?;
-        // Messages show the names.
-        if manifest.files.iter().any(|file| file.name.contains(char::is_control)) {
-            return Err(damaged(format!("{what} has a control character in a file name")));
+        // Messages and tables show its text.
+        if has_control_character(&serde_json::json!(manifest)) {
+            return Err(damaged(format!("{what} has a control character in its text")));
         }
         match manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
             Some(file) => Err(damaged(format!("{what} has an invalid hash for {}", file.name))),
             None => Ok(Self { id: id.to_owned(), manifest }),
         }
+    }
+}
+
+fn has_control_character(value: &serde_json::Value) -> bool {
+    match value {
+        serde_json::Value::String(text) => text.contains(char::is_control),
+        serde_json::Value::Array(items) => items.iter().any(has_control_character),
+        serde_json::Value::Object(fields) => fields.values().any(has_control_character),
+        _ => false,
     }
 }
 
@@ -241,12 +250,14 @@ mod tests {
     }
 
     #[test]
-    fn control_character_in_a_file_name_never_reaches_a_terminal() {
-        for (name, hash) in [("000\u{7f}017.sst", "x".to_owned()), ("\u{1b}[2J", hash_of(b""))] {
-            let mut manifest = sample();
-            manifest["files"][0] = json!({"name": name, "size_bytes": 1, "blake3": hash});
-            let why = decode(manifest.to_string().as_bytes()).unwrap_err().message;
-            assert!(why.ends_with("has a control character in a file name"), "{why:?}");
+    fn control_character_never_reaches_a_terminal() {
+        for field in ["/files/0/name", "/cluster_name", "/state/members/0/peer_address"] {
+            for text in ["000\u{7f}017.sst", "\u{1b}[2J"] {
+                let mut manifest = sample();
+                *manifest.pointer_mut(field).unwrap() = json!(text);
+                let why = decode(manifest.to_string().as_bytes()).unwrap_err().message;
+                assert!(why.ends_with("has a control character in its text"), "{why:?}");
+            }
         }
     }
 
