@@ -18,8 +18,8 @@ use rand::RngExt;
 use stampede::consensus::{Consistency, RetryReason, SubmitError};
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome, PaymentId, PaymentName,
-    PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, DocumentDigest, Gateway, LedgerView, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
+    PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 
 use crate::cluster::Cluster;
@@ -174,7 +174,7 @@ impl Workload {
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
-            Intent::PayAndReverse | Intent::PayAfterCorrection if self.cluster.swarm.supported_level < FeatureLevel::ONE => {}
+            Intent::PayAndReverse | Intent::PayAfterCorrection if !self.has_level_one() => {}
             Intent::PayAndReverse => self.pay_and_reverse(order, due_idr).await,
             Intent::PayAfterCorrection => self.pay_after_correction(order, due_idr).await,
             Intent::PayAndVoid => {
@@ -354,8 +354,7 @@ impl Workload {
                 }
                 all(Answer::NotDone)
             }
-            // This node has not applied the level yet.
-            Err(SubmitError::LevelTooLow(_)) => all(Answer::NotDone),
+            Err(SubmitError::LevelTooLow(error)) => panic!("a member had already applied the level: {error}"),
             Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => all(Answer::Unknown),
         }
     }

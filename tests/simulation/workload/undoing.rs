@@ -5,7 +5,8 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede::domain::{
-    Command, CorrectionReason, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+    Command, CorrectionReason, FeatureLevel, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference,
 };
 
 use super::{FACE_VALUE_IDR, Workload, payment_of};
@@ -14,6 +15,12 @@ use crate::oracle::Answer;
 const FEE_IDR: u64 = 141;
 
 impl Workload {
+    /// Faults can keep `init` from raising the level, and then the whole run is at level 0.
+    pub(super) fn has_level_one(&self) -> bool {
+        let mut running = self.cluster.members().into_iter().filter_map(|node_id| self.cluster.node(node_id));
+        running.any(|(node, _)| node.status().level >= FeatureLevel::ONE)
+    }
+
     /// A partial refund and a chargeback of the rest race with the use or the void of the stamps.
     pub(super) async fn pay_and_reverse(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
