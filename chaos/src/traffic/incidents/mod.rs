@@ -2,8 +2,8 @@
 //! void.
 //!
 //! The steps of one incident run one after the other, and each is retried until its outcome is
-//! known. The refund clerk leaves its payment alone. The provider's books therefore say exactly what
-//! the ledger must hold in the end.
+//! known. The refund clerk leaves its payment alone. The provider's books therefore say exactly
+//! what the ledger must hold in the end.
 
 mod plan;
 
