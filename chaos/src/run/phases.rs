@@ -263,7 +263,7 @@ impl Phases<'_> {
         wait_out_abandoned_calls(self.market).await;
         aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
         if scenario.traffic.loses_notices() {
-            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, aftermath).await?;
+            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, epoch_ms, aftermath).await?;
         }
         self.enter("ask", Phase::Ask)?;
         resolve_unknowns(self.market, scenario.bounds.known.get()).await?;

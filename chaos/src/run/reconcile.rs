@@ -22,10 +22,13 @@ pub(super) async fn reconcile(
     market: &Workload,
     cluster: &Cluster,
     folder: &RunFolder,
+    epoch_ms: u64,
     aftermath: &mut RunProblems,
 ) -> anyhow::Result<()> {
     let statement = &market.provider.statement;
-    File::create(folder.statement()).and_then(|file| statement.write(BufWriter::new(file))).context("writing statement.csv")?;
+    File::create(folder.statement())
+        .and_then(|file| statement.write(BufWriter::new(file), epoch_ms))
+        .context("writing statement.csv")?;
     if !traffic.reconcile {
         return Ok(());
     }

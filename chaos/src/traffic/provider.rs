@@ -88,7 +88,7 @@ impl Provider {
         if charge.fee_idr > 0 {
             recorded = recorded.and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
         }
-        self.statement.note_charge(&charge);
+        self.statement.note_charge(&charge, charged_ns);
         let may_notify = recorded.is_ok();
         market.note_closed(recorded);
         if may_notify {

@@ -1,7 +1,7 @@
 //! The provider's statement of its Midtrans charges, in the form of a dashboard export.
 
 use std::io::{self, Write};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
@@ -15,7 +15,8 @@ use crate::util::hash::Table;
 const WIB_OFFSET: Duration = Duration::from_secs(7 * 60 * 60);
 
 struct Row {
-    charged_at: SystemTime,
+    /// On the run's clock.
+    charged_ns: u64,
     amount_idr: i64,
     returned_idr: i64,
     /// Of the latest reversal.
@@ -36,9 +37,9 @@ impl Statement {
         Self { is_kept, ..Self::default() }
     }
 
-    pub(super) fn note_charge(&self, charge: &Charge) {
+    pub(super) fn note_charge(&self, charge: &Charge, charged_ns: u64) {
         if self.is_kept && charge.is_of(Gateway::Midtrans) {
-            let row = Row { charged_at: SystemTime::now(), amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
+            let row = Row { charged_ns, amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
             self.rows.lock().insert(charge.payment.payment_id.clone(), row);
         }
     }
@@ -59,11 +60,15 @@ impl Statement {
     }
 
     /// Writes one row for each charge. Like Midtrans, it shows a reversal as the charge's status.
-    pub(crate) fn write(&self, mut out: impl Write) -> io::Result<()> {
+    /// `epoch_ms` is the Unix time of the run's start.
+    pub(crate) fn write(&self, mut out: impl Write, epoch_ms: u64) -> io::Result<()> {
+        let start = UNIX_EPOCH + Duration::from_millis(epoch_ms) + WIB_OFFSET;
         writeln!(out, "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction ID")?;
-        for (id, Row { charged_at, amount_idr, returned_idr, kind }) in self.rows.lock().iter() {
-            let time =
-                humantime::format_rfc3339_seconds(*charged_at + WIB_OFFSET).to_string().replace('T', " ").replace('Z', "");
+        for (id, Row { charged_ns, amount_idr, returned_idr, kind }) in self.rows.lock().iter() {
+            let time = humantime::format_rfc3339_seconds(start + Duration::from_nanos(*charged_ns))
+                .to_string()
+                .replace('T', " ")
+                .replace('Z', "");
             let part = if (1..*amount_idr).contains(returned_idr) { "partial_" } else { "" };
             let status = kind.map_or("settlement", ReversalKind::name);
             writeln!(out, "{time},{id},Bank Transfer,Payment,{amount_idr},{part}{status},of-{id}")?;

@@ -212,6 +212,7 @@ mod tests {
     use crate::checks::fixtures::{
         ORDER, OTHER_ORDER, at, call, order, pay, payment, place, read, refund, refused, run_check, shard, written,
     };
+    use crate::history::RefundReason;
     use crate::history::{Consistency, OrderSeen};
 
     #[test]
