@@ -70,8 +70,9 @@ invariants! {
      fee is no part of the price. Money that went back pays the refund that is due or voids unused \
      stamps, and what the buyer has beyond the payment is recorded as a loss.";
 
-    MoneyBalances, "V6", "money adds up: received + lost = issued + fees + held + refunds + reversed",
-    "The totals in every status sample and final scan balance, and equal those of the replayed log \
+    MoneyBalances, "V6", "money adds up: every rupiah that was received is accounted for",
+    "Received + lost = issued + fees + held + refund due + refunded + reversed. \
+     The totals in every status sample and final scan balance so, and equal those of the replayed log \
      at the same index, which balance at every index. \
      The totals of a scan also equal the sums over its records.";
 
@@ -198,12 +199,12 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_v1_to_v24_in_order() {
+    fn ids_are_v1_to_v25_in_order() {
         assert_eq!(Invariant::ALL.len(), 25);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V25", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V26", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]
