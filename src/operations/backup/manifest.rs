@@ -158,10 +158,23 @@ impl Backup {
             return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
         }
         let manifest: Manifest = decode_versioned(&what, bytes)?;
+        // Messages and tables show its text.
+        if has_control_character(&serde_json::json!(manifest)) {
+            return Err(damaged(format!("{what} has a control character in its text")));
+        }
         match manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
             Some(file) => Err(damaged(format!("{what} has an invalid hash for {}", file.name))),
             None => Ok(Self { id: id.to_owned(), manifest }),
         }
+    }
+}
+
+fn has_control_character(value: &serde_json::Value) -> bool {
+    match value {
+        serde_json::Value::String(text) => text.contains(char::is_control),
+        serde_json::Value::Array(items) => items.iter().any(has_control_character),
+        serde_json::Value::Object(fields) => fields.values().any(has_control_character),
+        _ => false,
     }
 }
 
@@ -234,6 +247,18 @@ mod tests {
     fn deeply_nested_manifest_is_refused() {
         let nested = sample().to_string().replace("[[1]]", &("[".repeat(100_000) + &"]".repeat(100_000)));
         assert!(decode(nested.as_bytes()).unwrap_err().message.contains("is unreadable"));
+    }
+
+    #[test]
+    fn control_character_never_reaches_a_terminal() {
+        for field in ["/files/0/name", "/cluster_name", "/state/members/0/peer_address"] {
+            for text in ["000\u{7f}017.sst", "\u{1b}[2J"] {
+                let mut manifest = sample();
+                *manifest.pointer_mut(field).unwrap() = json!(text);
+                let why = decode(manifest.to_string().as_bytes()).unwrap_err().message;
+                assert!(why.ends_with("has a control character in its text"), "{why:?}");
+            }
+        }
     }
 
     #[test]
