@@ -83,7 +83,7 @@ fn closed_label_sets_start_at_zero() {
     let refunds_due = reasons.map(|reason| format!("{{outcome=\"refund_due_{reason}\"}} 0"));
     assert_eq!(series(&page, "stampede_payments_total"), [&["{outcome=\"applied\"} 0".to_owned()], &refunds_due[..]].concat());
     for due in ["stampede_refunds_due_orders", "stampede_refunds_due_amount_idr"] {
-        let reasons = [&reasons[..], &["void"]].concat();
+        let reasons = [&reasons[..], &["void", "seller_fault"]].concat();
         let expected: Vec<_> = reasons.iter().map(|reason| format!("{{reason=\"{reason}\"}} 0")).collect();
         assert_eq!(series(&page, due), expected);
     }

@@ -368,6 +368,7 @@ mod tests {
         include_str!("../../../proto/stampede/v1/issuance.proto"),
         include_str!("../../../proto/stampede/admin/v1/admin.proto"),
         include_str!("../../../proto/stampede/admin/v1/keys.proto"),
+        include_str!("../../../proto/stampede/admin/v1/payments.proto"),
         include_str!("../../../proto/stampede/raft/v1/raft.proto"),
     );
 
