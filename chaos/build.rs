@@ -2,10 +2,11 @@
 
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.
-const FILES: [&str; 5] = [
+const FILES: [&str; 6] = [
     "stampede/v1/issuance.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/drill_ledger.proto",
+    "stampede/admin/v1/support.proto",
     "stampede/drill/v1/drill.proto",
     "stampede/storage/v1/storage.proto",
 ];

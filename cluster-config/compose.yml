@@ -26,6 +26,7 @@ x-issue: &issue
 x-after-certificates: &after-certificates
   node-certificate: {condition: service_completed_successfully}
   admin-certificate: {condition: service_completed_successfully}
+  drill-certificate: {condition: service_completed_successfully}
 
 x-node: &node
   <<: *stampede
@@ -55,13 +56,17 @@ services:
   create-ca:
     <<: *cert
     command: [cert, create-ca, stampede]
-  # These two renew their certificates at every `up`.
+  # These three renew their certificates at every `up`.
   node-certificate:
     <<: *issue
     command: [cert, create-node, node, --also, "node-1,node-2,node-3", --overwrite]
   admin-certificate:
     <<: *issue
     command: [cert, create-client, admin, compose, --overwrite]
+  # For `stampede-chaos run --target compose`.
+  drill-certificate:
+    <<: *issue
+    command: [cert, create-client, drill, compose, --overwrite]
 
   node-1:
     <<: *node
@@ -101,7 +106,7 @@ services:
     volumes: ["./containers/grafana:/etc/grafana/provisioning:ro", "./monitoring/dashboards:/var/lib/grafana/dashboards:ro"]
 
 volumes:
-  # The CA's key and the admin's certificate, which no node mounts.
+  # The CA's key and the clients' certificates, which no node mounts.
   ca:
   node-tls:
   node-1:

@@ -333,3 +333,15 @@ pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
 pub const RESTORE_COMMAND_DEADLINE: Duration = Duration::from_secs(120);
 /// Lost issues whose serials are verified after a restore.
 pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
+
+/// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
+pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
+/// Deadline of a call to Prometheus or a Pushgateway.
+pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
+/// Size of their responses. The rules of a large Prometheus take a few megabytes.
+pub const MONITORING_BYTES_MAX: usize = 64 << 20;
+/// How often Prometheus is asked for its alerts.
+pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Without a response for longer, an alert may have come and gone. It is the usual interval at which
+/// rules are evaluated.
+pub const PROMETHEUS_SILENCE_MAX: Duration = Duration::from_secs(15);

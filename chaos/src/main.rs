@@ -8,24 +8,21 @@ use std::io::{ErrorKind, Write, stdin, stdout};
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::process::ExitCode;
-use std::time::UNIX_EPOCH;
 
 use clap::Parser;
-use cli::{Cli, Command, RunArguments, ShrinkArguments};
+use cli::{Cli, Command, ShrinkArguments};
 use stampede_chaos::checks::verdict::Exit;
-use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
+use stampede_chaos::cluster::target::Target;
+use stampede_chaos::cluster::{Binaries, ClusterFile, find_node_binary};
 use stampede_chaos::commands::planted;
 use stampede_chaos::commands::runs::{self, Format, PastRun};
 use stampede_chaos::commands::shrink::{self, FailedRun};
 use stampede_chaos::commands::{doctor, heal, plan, suite};
-use stampede_chaos::history::{RunFacts, RunFolder};
+use stampede_chaos::history::RunFolder;
 use stampede_chaos::host::undo::ConfirmedCommands;
 use stampede_chaos::host::watchdog;
-use stampede_chaos::run::drill::drill_failing_on;
 use stampede_chaos::run::interrupt::Interrupt;
-use stampede_chaos::run::progress::ProgressMode;
-use stampede_chaos::run::{self, Options};
-use stampede_chaos::run::{outcome, tui};
+use stampede_chaos::run::outcome;
 use stampede_chaos::scenario::Scenario;
 use stampede_chaos::{say, say_aside};
 
@@ -61,7 +58,7 @@ fn main() -> ExitCode {
 
 fn execute(command: Command) -> anyhow::Result<Exit> {
     match command {
-        Command::Run(arguments) => run_scenario(arguments),
+        Command::Run(arguments) => cli::run::run(&arguments),
         Command::Recheck { run, gate } => outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
@@ -98,10 +95,15 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             let node = find_node_binary(node_binary.as_deref(), &std::env::current_exe()?)?;
             doctor::examine_and_print(&node)
         }
-        Command::Heal { folder, cluster } => match load_confirmed_commands(cluster.as_deref()) {
+        Command::Heal { folder, cluster, target } => match heal_commands(cluster.as_deref(), &target) {
             Ok(confirmed) => heal::heal_and_print(&folder, &confirmed),
             Err(error) => Ok(usage(&error)),
         },
+        Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
+            Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default()).map(|()| Exit::Held),
+            Err(error) => Ok(usage(&error)),
+        },
+        Command::KubernetesLink(link) => link.change().map(|()| Exit::Held),
         Command::Generate(what) => {
             print_output(&cli::generate::run(&what)?)?;
             Ok(Exit::Held)
@@ -113,66 +115,16 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
     }
 }
 
-fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
-    let loaded = Scenario::load(&arguments.scenario);
-    let (mut scenario, text) = match if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded }
-    {
-        Ok(loaded) => loaded,
-        Err(error) => return Ok(usage(&error)),
-    };
-    let cluster = match arguments.cluster.as_deref().map(ClusterFile::load).transpose() {
-        Ok(cluster) => cluster,
-        Err(error) => return Ok(usage(&error)),
-    };
-    let tool = std::env::current_exe()?;
-    let (nodes, named) = match (cluster, arguments.cluster) {
-        (Some(file), Some(path)) => {
-            scenario = file.resized(scenario);
-            if let Err(error) = file.serves(&scenario) {
-                say!("this cluster cannot run the scenario: {error:#}");
-                return Ok(Exit::Inconclusive);
-            }
-            (Nodes::Found { file: Box::new(file), tool }, format!(" --cluster {}", path.display()))
-        }
-        _ => {
-            let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
-            if let Some(missing) = doctor::missing(&scenario, &node) {
-                say!("this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos doctor` for details");
-                return Ok(Exit::Inconclusive);
-            }
-            let previous = arguments.previous_binary.as_deref().map(|path| find_node_binary(Some(path), &tool)).transpose()?;
-            let flags = [("node", arguments.node_binary), ("previous", arguments.previous_binary)].into_iter();
-            let named = flags.filter_map(|(name, path)| Some(format!(" --{name}-binary {}", path?.display()))).collect();
-            (Nodes::Started(Binaries { previous, ..Binaries::sound(node, tool) }), named)
-        }
-    };
-    let seed = arguments.seed.unwrap_or_else(new_seed);
-    let call = match &nodes {
-        Nodes::Started(binaries) => binaries.tool_call(),
-        Nodes::Found { .. } => "stampede-chaos".to_owned(),
-    };
-    let fail_on = arguments.gate.fail_on;
-    let tls = if arguments.tls { " --tls" } else { "" };
-    let command = format!("{call} run {} --seed {seed}{tls}{named}{}", arguments.scenario, fail_on.flag());
-    let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
-    let options = Options { scenario, text, seed, out: arguments.out, nodes, live, metrics: arguments.metrics, command };
-    let (folder, judgement) = drill_failing_on(fail_on, &options, &Interrupt::listen()?)?;
-    if judgement.exit == Exit::Held && !arguments.keep_data {
-        remove_data(&folder)?;
-    }
-    judgement.print();
-    // There is no `run.json` if the run was stopped before it began.
-    for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
-        say!("build   {program} {version}");
-    }
-    say!("seed    {seed}");
-    say!("again   {}", options.command);
-    Ok(judgement.exit)
-}
-
 /// Loads the commands that the user authorised by passing a cluster file.
 fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCommands> {
     Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
+}
+
+fn heal_commands(cluster: Option<&Path>, target: &Target) -> anyhow::Result<ConfirmedCommands> {
+    match target.discover(&std::env::current_exe()?, false)? {
+        Some(found) => ClusterFile::parse_confirmed(found.text),
+        None => load_confirmed_commands(cluster),
+    }
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {
@@ -230,11 +182,4 @@ fn print_output(text: &str) -> anyhow::Result<()> {
 fn usage(error: &anyhow::Error) -> Exit {
     say_aside!("error: {error:#}");
     Exit::Usage
-}
-
-/// Picks a seed that is short enough to read aloud.
-fn new_seed() -> u64 {
-    const SEEDS: u128 = 1_000_000;
-    let nanos = run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);
-    u64::try_from(nanos % SEEDS).unwrap_or(1)
 }

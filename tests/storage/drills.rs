@@ -5,7 +5,9 @@ use std::ops::ControlFlow;
 use stampede::domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
 use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger};
 
-use crate::support::{Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position, random_command};
+use crate::support::{
+    Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position, random_command,
+};
 
 /// The ids at both ends of the key range, and two neighbours.
 fn drills() -> [DrillId; 3] {

@@ -130,7 +130,8 @@ async fn unpaid_order_of_a_drill_expires() {
     node.admin.open_series(of(DRILL, OpenSeriesRequest { payment_window_ms: 1_000, ..series("AAA") })).await.unwrap();
     node.client.place_order(of(DRILL, order("tester"))).await.unwrap();
     let expired = async {
-        while node.admin.get_status(of(DRILL, GetStatusRequest {})).await.unwrap().into_inner().totals.unwrap().orders_expired == 0
+        while node.admin.get_status(of(DRILL, GetStatusRequest {})).await.unwrap().into_inner().totals.unwrap().orders_expired
+            == 0
         {
             sleep(std::time::Duration::from_millis(50)).await;
         }

@@ -1,17 +1,21 @@
 //! Commands, flags and help text of the drill tool.
 
 pub(crate) mod generate;
+pub(crate) mod run;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 use stampede_chaos::checks::verdict::FailOn;
+use stampede_chaos::cluster::target::{Target, network_policy};
 use stampede_chaos::commands::runs::Format;
 use stampede_chaos::commands::{planted, shrink};
 use stampede_chaos::history::folder::DRILLS;
 use stampede_chaos::host::watchdog;
 use stampede_chaos::limits;
+use stampede_chaos::run::monitoring::Monitoring;
+use stampede_chaos::run::production::Consent;
 use stampede_chaos::scenario::Span;
 
 const EXIT_CODES: &str = "Exit codes:
@@ -19,7 +23,7 @@ const EXIT_CODES: &str = "Exit codes:
   1    an invariant was violated
   2    inconclusive: for example, a required fault did not take effect or an outcome stayed unknown
   3    the tool or its environment failed
-  4    a guard stopped the run, which was then cleaned up
+  4    a guard refused the run, or stopped it and cleaned up
   5    clean-up left something behind
   64   usage error
   130  interrupted
@@ -45,7 +49,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run a scenario against local nodes or an existing cluster, and check the result.
     #[command(after_help = EXIT_CODES)]
-    Run(RunArguments),
+    Run(Box<RunArguments>),
     /// Check an earlier run again from its folder, and rewrite its verdict and reports.
     Recheck {
         /// The run's folder, or its name in target/drills.
@@ -148,9 +152,20 @@ pub(crate) enum Command {
         folder: PathBuf,
         /// Allow the commands of this cluster file to run. A command that only a run's journal
         /// names is never run.
-        #[arg(long)]
+        #[arg(long, conflicts_with = "target")]
         cluster: Option<PathBuf>,
+        #[command(flatten)]
+        target: Target,
     },
+    /// Print the cluster file that --target finds.
+    #[command(mut_arg("target", |target| target.required(true)))]
+    Discover {
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Cut or heal a link between two pods. A drill with --target kubernetes runs this command.
+    #[command(name = network_policy::COMMAND, hide = true)]
+    KubernetesLink(network_policy::Link),
     /// Generate shell completions or manual pages.
     #[command(subcommand)]
     Generate(generate::Generate),
@@ -180,6 +195,7 @@ pub(crate) struct Output {
 }
 
 #[derive(clap::Args)]
+#[command(mut_arg("target", |it| it.conflicts_with_all(["cluster", "node_binary", "previous_binary", "tls", "keep_data"])))]
 pub(crate) struct RunArguments {
     /// A scenario file, or the name of a built-in scenario.
     pub(crate) scenario: String,
@@ -215,6 +231,12 @@ pub(crate) struct RunArguments {
     pub(crate) keep_data: bool,
     #[command(flatten)]
     pub(crate) gate: Gate,
+    #[command(flatten, next_help_heading = "Deployed cluster")]
+    pub(crate) target: Target,
+    #[command(flatten, next_help_heading = "Guards of a live cluster")]
+    pub(crate) consent: Consent,
+    #[command(flatten, next_help_heading = "Monitoring")]
+    pub(crate) monitoring: Monitoring,
 }
 
 #[derive(clap::Args)]

@@ -144,12 +144,17 @@ impl ClusterFile {
     /// # Errors
     /// The file cannot be read, or is invalid.
     pub fn load_confirmed(path: &Path) -> anyhow::Result<ConfirmedCommands> {
-        let read = || {
-            let text = std::fs::read_to_string(path)?;
-            let file = toml::from_str(&text)?;
-            Self::without_secrets(text, file, &Credentials::default())
-        };
-        Ok(read().with_context(|| format!("cluster file {}", path.display()))?.confirmed())
+        let read = || Self::parse_confirmed(std::fs::read_to_string(path)?);
+        read().with_context(|| format!("cluster file {}", path.display()))
+    }
+
+    /// As [`Self::load_confirmed`], for the text of a file.
+    ///
+    /// # Errors
+    /// The text is invalid.
+    pub fn parse_confirmed(text: String) -> anyhow::Result<ConfirmedCommands> {
+        let file = toml::from_str(&text)?;
+        Ok(Self::without_secrets(text, file, &Credentials::default())?.confirmed())
     }
 
     /// The undo commands that this file authorises.

@@ -24,6 +24,7 @@ mod process_state;
 mod program;
 mod remote;
 mod restore;
+pub mod target;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -46,6 +47,7 @@ use crate::host::watchdog::Watchdog;
 pub(crate) use certificates::{Authority, Certificates};
 pub use file::ClusterFile;
 pub use links::Links;
+pub use live::health::Health;
 pub use local::remove_data;
 use local::{Files, LocalProcess, NodeResources};
 pub use member_commands::MemberCommands;

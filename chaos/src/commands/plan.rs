@@ -11,19 +11,32 @@ use crate::scenario::{BackEnd, Disaster, FaultEffect, Scenario};
 pub fn plan(scenario: &Scenario, seed: u64) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _infallible = write_plan(&mut text, scenario, seed);
+    let _infallible = write_plan(&mut text, scenario, seed, None);
     text
 }
 
-fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Result {
+/// The plan that the user confirms. `aborts` are the alerts that stop the run.
+#[must_use]
+pub fn plan_on_live_cluster(scenario: &Scenario, seed: u64, cluster: &str, aborts: &[String]) -> String {
+    let mut text = String::new();
+    let _infallible = write_plan(&mut text, scenario, seed, Some(cluster));
+    let guards = &scenario.guards;
+    let majority = if guards.quorum_margin.is_some() { "no fault takes away the majority" } else { "THE MAJORITY MAY BE LOST" };
+    let traffic = guards.real_traffic.map(|it| format!("; stops if over {} of real calls fail for {}", it.failing, it.lasts));
+    let alerts = (!aborts.is_empty()).then(|| format!("; stops if {} fires", aborts.join(" or ")));
+    format!("{text}customers  {majority}{}{}", traffic.unwrap_or_default(), alerts.unwrap_or_default())
+}
+
+fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&str>) -> std::fmt::Result {
     let (phases, traffic) = (&scenario.phases, &scenario.traffic);
     writeln!(text, "scenario   {}, seed {seed}", scenario.name)?;
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
-    writeln!(text, "cluster    {} local processes, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
-    if scenario.needs_network() {
+    let kind = live.map_or("local processes".to_owned(), |name| format!("nodes of the live cluster {name:?}"));
+    writeln!(text, "cluster    {} {kind}, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
+    if live.is_none() && scenario.needs_network() {
         writeln!(text, "network    {}: peer traffic only; clients bypass it", scenario.network.back_end.name())?;
     }
-    for (name, meaning) in doctor::back_ends_of(scenario) {
+    for (name, meaning) in doctor::back_ends_of(scenario).into_iter().filter(|_| live.is_none()) {
         writeln!(text, "back end   {name}: {meaning}")?;
     }
     writeln!(text, "traffic    {} buyers, {} on average, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;

@@ -1,5 +1,6 @@
 //! Reports of a verdict: an HTML page and a JUnit file.
 
+mod alerts;
 mod faults;
 mod findings;
 pub mod junit;

@@ -6,7 +6,7 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::proof::Proof;
-use super::{faults, findings, over_time, summary};
+use super::{alerts, faults, findings, over_time, summary};
 use crate::checks::Evidence;
 use crate::checks::evidence::Citations;
 use crate::checks::liveness::timeline::Acknowledged;
@@ -53,6 +53,10 @@ fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdi
             (over_time::over_time(evidence, writes, &verdict.fault_times))
             h2 { "Faults" }
             (faults::faults(&verdict.fault_times))
+            @if let Some(spans) = &verdict.alerts {
+                h2 { "Alerts" }
+                (alerts::timeline(spans, &verdict.fault_times))
+            }
             h2 { "Invariants" }
             (findings::invariants(&verdict.invariants))
             @if !verdict.narrowed.is_empty() {

@@ -7,6 +7,7 @@ use anyhow::Context;
 use crate::checks::verdict::FailOn;
 use crate::history::{RunFacts, RunFolder};
 use crate::run::interrupt::Interrupt;
+use crate::run::monitoring::AlertWatch;
 use crate::run::outcome::{self, RunResult};
 use crate::run::{self, Options, RunEnd};
 
@@ -23,7 +24,20 @@ pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFol
 /// # Errors
 /// The tool or its environment failed, which says nothing about the system.
 pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunResult)> {
-    let (folder, ended) = run::run(options, interrupt)?;
+    drill_watching(None, fail_on, options, interrupt)
+}
+
+/// [`drill_failing_on`], with a watch of the alerts.
+///
+/// # Errors
+/// As [`drill_failing_on`].
+pub fn drill_watching(
+    alerts: Option<&AlertWatch>,
+    fail_on: FailOn,
+    options: &Options,
+    interrupt: &Interrupt,
+) -> anyhow::Result<(RunFolder, RunResult)> {
+    let (folder, ended) = run::run_watching(alerts, options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
     let judged = interrupt.unless(move || outcome::check_run(&of_run, &ended)).context("checking the run")?;

@@ -1,21 +1,33 @@
-//! Guards that stop a run: wall time, disk use, loss of contact, and money at risk.
+//! Guards that stop a run: wall time, disk use, loss of contact, money at risk, real traffic and
+//! alerts.
 //!
 //! `guards.quorum_margin` is checked before each fault instead, in [`crate::faults`].
 
 use std::path::Path;
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use tokio::time::Instant;
 
+use super::monitoring::AlertWatch;
+use super::production::real_traffic;
 use crate::cluster::{Cluster, Node};
+use crate::history::Recorder;
 use crate::host::resources::footprint::bytes_below;
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::{Guards, MoneyAtRisk};
 
 /// Waits until a guard trips, and returns the reason.
-pub(super) async fn trip(guards: &Guards, folder: &Path, cluster: &Cluster) -> String {
+pub(super) async fn trip(
+    guards: &Guards,
+    folder: &Path,
+    cluster: &Cluster,
+    (alerts, recorder): (Option<&AlertWatch>, &Recorder),
+) -> String {
     tokio::select! {
+        Some(reason) = OptionFuture::from(guards.real_traffic.map(|limit| real_traffic::trip(limit, cluster))) => reason,
+        Some(reason) = OptionFuture::from(alerts.map(|alerts| alerts.trip(recorder))) => reason,
         reason = watch_time_and_disk(guards, folder) => reason,
         reason = watch_nodes(guards, cluster) => reason,
     }

@@ -12,8 +12,10 @@ mod fsync_probe;
 mod guard;
 pub mod interrupt;
 pub(super) mod metrics;
+pub mod monitoring;
 pub mod outcome;
 mod phases;
+pub mod production;
 pub mod progress;
 pub mod recheck;
 mod reconcile;
@@ -38,6 +40,7 @@ use crate::limits;
 use crate::scenario::Scenario;
 use crate::traffic::Gauges;
 use interrupt::Interrupt;
+use monitoring::AlertWatch;
 use progress::{Progress, ProgressMode};
 use tui::RunHandles;
 
@@ -117,6 +120,10 @@ pub struct RunProblems {
 /// # Errors
 /// The tool or its environment failed, so the folder says nothing about the system.
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
+    run_watching(None, options, interrupt)
+}
+
+fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
     let wall = wall_clock();
     let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
     let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
@@ -149,11 +156,11 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         let told =
             metrics::MetricsSource { scenario: scenario.name.clone(), seed: options.seed, faults: recorder.faults().clone() };
         let conducted =
-            phases::run_phases(options, &folder, (&cluster, &gauges), recorder, epoch_ms.unwrap_or_default(), &progress);
+            phases::run_phases(options, &folder, (&cluster, &gauges, alerts), recorder, epoch_ms.unwrap_or_default(), &progress);
         let ended = tokio::select! {
             biased;
             () = interrupt.wait() => Ok(RunEnd::Interrupted),
-            reason = guard::trip(&scenario.guards, folder.root(), &cluster) => Ok(RunEnd::Guard(reason)),
+            reason = guard::trip(&scenario.guards, folder.root(), &cluster, (alerts, &watched.recorder)) => Ok(RunEnd::Guard(reason)),
             ended = conducted => ended,
             never = tui::show(&watched) => match never {},
             // An external cluster does not use this machine's disk.
@@ -170,15 +177,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
     });
     // Dropping the tasks also drops their processes and their handles on the history.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    let ended = ended.and_then(|ended| {
-        if matches!(ended, RunEnd::Complete(_)) {
-            writer.finish().context("closing the history")?;
-        } else if matches!(ended, RunEnd::Guard(_)) {
-            // The guard may have tripped on a full disk, so only what was written is checked.
-            let _unwritten = writer.finish();
-        }
-        Ok(ended)
-    });
+    let ended = ended.and_then(|ended| close_evidence(ended, writer, alerts, &folder));
     // Undo what the run could not, and scan for leftovers that the journal does not list.
     let healed = undo::heal(folder.root(), Duration::ZERO, &options.nodes.confirmed()).context("cleaning up after the run")?;
     let ended = match ended {
@@ -188,6 +187,25 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         ended => ended,
     };
     Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
+}
+
+fn close_evidence(
+    ended: RunEnd,
+    writer: HistoryWriter,
+    alerts: Option<&AlertWatch>,
+    folder: &RunFolder,
+) -> anyhow::Result<RunEnd> {
+    let close = || {
+        writer.finish().context("closing the history")?;
+        alerts.map_or(Ok(()), |alerts| alerts.history().write(folder)).context("writing alerts.json")
+    };
+    match ended {
+        RunEnd::Complete(_) => close()?,
+        // The guard may have tripped on a full disk, so only what was written is checked.
+        RunEnd::Guard(_) => drop(close()),
+        RunEnd::Interrupted | RunEnd::LeftBehind(_) => {}
+    }
+    Ok(ended)
 }
 
 /// The wall-clock time, for names and ids only. Everything that is checked uses the run's clock.

@@ -7,12 +7,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use futures_util::future::OptionFuture;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::disaster::Rehearsal;
+use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
 use super::settle::{converge, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
@@ -51,7 +53,7 @@ const SUPERVISED_RESTARTS_MAX: usize = 3;
 pub(super) async fn run_phases(
     options: &Options,
     folder: &RunFolder,
-    (cluster, gauges): (&Arc<Cluster>, &Arc<Gauges>),
+    (cluster, gauges, alerts): (&Arc<Cluster>, &Arc<Gauges>, Option<&AlertWatch>),
     recorder: Recorder,
     epoch_ms: u64,
     progress: &Progress,
@@ -87,8 +89,17 @@ pub(super) async fn run_phases(
     let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
-    let phases =
-        Phases { options, folder, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
+    let phases = Phases {
+        options,
+        folder,
+        scenario,
+        cluster,
+        recorder: &recorder,
+        market: &market,
+        progress,
+        planned: &planned,
+        alerts,
+    };
     let refused = tokio::select! {
         result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
         () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
@@ -199,6 +210,7 @@ struct Phases<'a> {
     market: &'a Arc<Workload>,
     progress: &'a Progress,
     planned: &'a Plan,
+    alerts: Option<&'a AlertWatch>,
 }
 
 impl Phases<'_> {
@@ -286,6 +298,7 @@ impl Phases<'_> {
         if let Some(live) = self.cluster.live() {
             aftermath.note(revisit_earlier_runs(self.cluster, live, self.options.seed, self.folder).await);
         }
+        OptionFuture::from(self.alerts.map(AlertWatch::wait_complete)).await;
         Ok(None)
     }
 }

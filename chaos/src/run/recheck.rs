@@ -8,6 +8,8 @@ use std::time::Instant;
 
 use crate::checks::evidence::{Citations, Evidence, Parts, Scratch, join};
 use crate::checks::ledger::restore::{self, OldCluster};
+use crate::checks::liveness::alerts::AlertHistory;
+use crate::checks::liveness::fault_times::fault_times;
 use crate::checks::liveness::timeline::{self, Acknowledged};
 use crate::checks::replication::corruption;
 use crate::checks::verdict::{CheckDurations, Verdict};
@@ -82,7 +84,10 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
+    let alerts = AlertHistory::read(folder)?;
+    findings.extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
+    verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);
         finding.unsure(format!("nothing else was checked because a guard stopped the run: {guard}"));

@@ -13,6 +13,7 @@ use crate::limits;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
+    scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| parameters::check_cpu("cluster.cpu", share))?;
     for (key, span) in [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)] {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Size, Span};
+use super::{Share, Size, Span};
 
 /// The run is stopped and healed when one of these is reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
@@ -17,6 +17,24 @@ pub struct Guards {
     /// A fault does not fire if it would leave fewer nodes than a majority plus this many.
     pub quorum_margin: Option<u16>,
     pub money_at_risk: Option<MoneyAtRisk>,
+    /// On a live cluster it is set by default.
+    pub real_traffic: Option<RealTraffic>,
+}
+
+/// Real calls that fail or are slow, according to the nodes' metrics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct RealTraffic {
+    pub failing: Share,
+    /// How long they must stay above that share.
+    pub lasts: Span,
+}
+
+impl Default for RealTraffic {
+    /// Long enough for an election, and for clients to leave a node that is cut off.
+    fn default() -> Self {
+        Self { failing: Share::from_percent(20), lasts: Span::from_millis(10_000) }
+    }
 }
 
 /// Money that was received but neither issued as stamps nor refunded, according to the totals that
@@ -37,6 +55,7 @@ impl Default for Guards {
             no_contact: None,
             quorum_margin: None,
             money_at_risk: None,
+            real_traffic: None,
         }
     }
 }

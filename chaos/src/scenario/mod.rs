@@ -6,6 +6,7 @@
 //! the run's seed: [`crate::faults::plan`] plans the faults, and [`crate::traffic::plan`] each
 //! buyer. The scenario itself decides nothing at run time.
 
+mod alerts;
 pub mod arrivals;
 mod check;
 mod crash_point;
@@ -30,13 +31,14 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use serde::{Deserialize, Serialize};
 
+pub use alerts::Alerts;
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
 pub use disaster::{Disaster, DisasterKind};
 pub use effect::{ExclusionGroup, FaultEffect};
 pub use failure::FailureOf2024;
 pub use faults::{FaultAt, Faults, RandomFaults, Required};
-pub use guards::{Guards, MoneyAtRisk};
+pub use guards::{Guards, MoneyAtRisk, RealTraffic};
 pub use kinds::FaultKind;
 pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};
@@ -56,7 +58,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 43] = [
+pub const BUILT_IN: [(&str, &str); 44] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
@@ -100,6 +102,7 @@ pub const BUILT_IN: [(&str, &str); 43] = [
     ("snapshot-churn", include_str!("../../scenarios/snapshot-churn.toml")),
     ("stall-disk-leader", include_str!("../../scenarios/stall-disk-leader.toml")),
     ("swarm", include_str!("../../scenarios/swarm.toml")),
+    ("weekly", include_str!("../../scenarios/weekly.toml")),
 ];
 
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
@@ -134,6 +137,8 @@ pub struct Scenario {
     pub bounds: TimeBounds,
     #[serde(default)]
     pub guards: Guards,
+    #[serde(default, skip_serializing_if = "Alerts::is_empty")]
+    pub alerts: Alerts,
 }
 
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]

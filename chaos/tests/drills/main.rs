@@ -10,6 +10,7 @@ mod support;
 mod cleanup;
 mod cluster_disks;
 mod cluster_examples;
+mod compose;
 mod external_cluster;
 mod full_screen;
 mod installed;

@@ -146,7 +146,9 @@ fn denials_in(drill: Option<u64>, dialer: &Dialer, address: &str, paths: &[&str]
         for path in paths {
             let body = tonic::body::Body::new(Full::new(bytes::Bytes::from_static(&[0, 0, 0, 0, 1, 0xff])));
             let mut request = hyper::Request::post(*path).header("content-type", "application/grpc").body(body).unwrap();
-            request.headers_mut().extend(drill.map(|id| ("stampede-drill".parse().unwrap(), id.into())).into_iter().collect::<hyper::HeaderMap>());
+            request.headers_mut().extend(
+                drill.map(|id| ("stampede-drill".parse().unwrap(), id.into())).into_iter().collect::<hyper::HeaderMap>(),
+            );
             std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
             let response = channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
             let status = Status::from_header_map(response.headers());

@@ -1,5 +1,6 @@
-//! Checks of availability: recovery, overload and resource growth (V14, V15, V22, V23).
+//! Checks of availability: recovery, overload, resource growth and alerts (V14, V15, V22, V23, A1).
 
+pub mod alerts;
 pub mod fault_times;
 pub(super) mod harness_lag;
 pub(super) mod low_disks;

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::failures_2024::{Failure2024, failures_2024};
 use crate::checks::live::{Narrowed, narrowed};
+use crate::checks::liveness::alerts::AlertSpan;
 use crate::checks::liveness::fault_times::{FaultTimes, fault_times};
 use crate::checks::liveness::overload::{Goodput, goodput};
 use crate::checks::liveness::resource_growth::{Growth, growths};
@@ -165,6 +166,9 @@ pub struct Verdict {
     /// Timing of each planned fault.
     #[serde(default)]
     pub fault_times: Vec<FaultTimes>,
+    /// The alerts that began to fire during the run. Absent without a Prometheus.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alerts: Option<Vec<AlertSpan>>,
     /// `null` if there was no traffic.
     #[serde(default)]
     pub availability: Option<Availability>,
@@ -278,6 +282,7 @@ impl Verdict {
             latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
+            alerts: None,
             availability: traffic.and_then(|traffic| availability(evidence, writes, &traffic)),
             traffic_s: tenths(traffic_s),
             run_s: Some(tenths(seconds(evidence.last_ns))),

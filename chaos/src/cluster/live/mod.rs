@@ -6,6 +6,7 @@
 //! requests of earlier drills.
 
 pub(crate) mod earlier_runs;
+pub(super) mod health;
 
 use std::ops::Range;
 

@@ -15,10 +15,10 @@ const TLS: &str = "[security]\ntls_dir = \"certs/localhost\"\n";
 const OLD_PURCHASES: u64 = 25;
 
 /// A formed cluster with TLS, roles and real orders, and a cluster file without any of its secrets.
-struct LiveCluster(ExternalCluster);
+pub(super) struct LiveCluster(pub(super) ExternalCluster);
 
 impl LiveCluster {
-    fn start(program: &str) -> Self {
+    pub(super) fn start(program: &str) -> Self {
         let live = Self(ExternalCluster::configure(program, &format!("{SHORT_LOG}{TLS}")));
         for arguments in ["create-ca found", "create-node localhost", "create-client admin ops", "create-client drill weekly"] {
             let mut command = Command::new(node_program());
@@ -55,7 +55,7 @@ impl LiveCluster {
         command.current_dir(&self.0.root).output().unwrap()
     }
 
-    fn cli(&self, arguments: &str) -> Value {
+    pub(super) fn cli(&self, arguments: &str) -> Value {
         let output = self.try_cli(arguments);
         assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
         serde_json::from_slice(&output.stdout).unwrap()
@@ -68,7 +68,7 @@ impl LiveCluster {
     }
 
     fn drill(&self, scenario: &str, name: &str) -> (PathBuf, Output) {
-        (self.0.root.join(name), self.0.run_scenario(scenario, name).output().unwrap())
+        (self.0.root.join(name), self.0.run_scenario(scenario, name).args(["--confirm", "found", "--allow-majority-loss"]).output().unwrap())
     }
 
     fn drill_safely(&self, scenario: &str, name: &str) -> PathBuf {
@@ -80,7 +80,7 @@ impl LiveCluster {
     }
 
     /// Returns the result of `work`, and the number of purchases that a customer made meanwhile.
-    fn with_customer<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
+    pub(super) fn with_customer<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
         let is_done = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let purchases = || std::iter::repeat_with(|| self.buy()).position(|()| is_done.load(Ordering::Relaxed));
@@ -93,7 +93,7 @@ impl LiveCluster {
 }
 
 /// The traffic of [`SHORT`] with other faults, in a fault phase of this length.
-fn scenario(length: &str, faults: &str) -> String {
+pub(super) fn scenario(length: &str, faults: &str) -> String {
     format!("{}{faults}", SHORT.split_once("[[faults.at]]").unwrap().0.replace("FAULTS", length))
 }
 
@@ -101,7 +101,7 @@ fn records(run: &Path) -> impl Iterator<Item = Record> {
     HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 
-fn verdict_of(run: &Path) -> Verdict {
+pub(super) fn verdict_of(run: &Path) -> Verdict {
     serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
 }
 

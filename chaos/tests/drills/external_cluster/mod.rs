@@ -1,5 +1,7 @@
 //! Drills of an external cluster: three real local nodes, which the tool controls through commands.
 
+mod alerts;
+mod guards;
 mod live;
 
 use std::net::{Ipv4Addr, TcpListener};

@@ -1,4 +1,4 @@
-//! A Prometheus server that scrapes the tool, if the program is installed.
+//! A Prometheus server that scrapes the tool or the nodes, if the program is installed.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -34,14 +34,39 @@ impl Prometheus {
     /// Scrapes this port several times a second. Returns `None` if Prometheus is not installed,
     /// which is a failure with `CI=true`.
     pub fn start(scraped: u16) -> Option<Self> {
-        if !has_prometheus() {
-            return None;
-        }
-        let folder = tempfile::tempdir().unwrap();
         let config = format!(
             "global: {{scrape_interval: 200ms, scrape_timeout: 200ms}}\n\
              scrape_configs: [{{job_name: stampede-drill, static_configs: [{{targets: [\"127.0.0.1:{scraped}\"]}}]}}]\n"
         );
+        Self::launch(tempfile::tempdir().unwrap(), &config)
+    }
+
+    /// Scrapes nodes, given as a YAML list's items, with the shipped rules. Each `for` is 2 s.
+    pub fn with_shipped_alerts(targets: &str) -> Option<Self> {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["rules.yml", "alerts.yml"] {
+            let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/monitoring").join(name);
+            let shorten = |line: &str| match line.split_once(": ") {
+                Some((key, _)) if ["for", "interval", "keep_firing_for"].contains(&key.trim()) => format!("{key}: 2s\n"),
+                _ => format!("{line}\n"),
+            };
+            fs::write(folder.path().join(name), fs::read_to_string(shipped).unwrap().lines().map(shorten).collect::<String>()).unwrap();
+        }
+        let config = format!(
+            "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml, alerts.yml]\n\
+             scrape_configs: [{{job_name: stampede, static_configs: [{{targets: [{targets}], labels: {{cluster: found}}}}]}}]\n"
+        );
+        Self::launch(folder, &config)
+    }
+
+    pub fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.port)
+    }
+
+    fn launch(folder: tempfile::TempDir, config: &str) -> Option<Self> {
+        if !has_prometheus() {
+            return None;
+        }
         fs::write(folder.path().join("prometheus.yml"), config).unwrap();
         let port = free_port();
         let mut command = Command::new("prometheus");

@@ -1,0 +1,147 @@
+//! The `run` command: finds the nodes, applies the guards of a live cluster, and runs the drill.
+
+use std::path::Path;
+use std::time::{Instant, UNIX_EPOCH};
+
+use stampede_chaos::checks::verdict::Exit;
+use stampede_chaos::cluster::target::Discovered;
+use stampede_chaos::cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
+use stampede_chaos::commands::{doctor, plan};
+use stampede_chaos::history::RunFacts;
+use stampede_chaos::run::drill::drill_watching;
+use stampede_chaos::run::interrupt::Interrupt;
+use stampede_chaos::run::monitoring::push_result;
+use stampede_chaos::run::production::NotStarted;
+use stampede_chaos::run::progress::ProgressMode;
+use stampede_chaos::run::{self, Options, tui};
+use stampede_chaos::scenario::Scenario;
+use stampede_chaos::{say, say_aside};
+
+use super::RunArguments;
+
+/// What is pushed besides the exit code. It is filled in as far as the run gets.
+struct Summary {
+    cluster: String,
+    scenario: String,
+    findings: usize,
+}
+
+pub(crate) fn run(arguments: &RunArguments) -> anyhow::Result<Exit> {
+    let scenario = Path::new(&arguments.scenario).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let cluster = arguments.consent.confirm.clone().unwrap_or_else(|| "unnamed".to_owned());
+    let (started, mut summary) = (Instant::now(), Summary { cluster, scenario, findings: 0 });
+    let exit = drill(arguments, &mut summary).unwrap_or_else(|NotStarted { exit, reason }| {
+        match exit {
+            Exit::Usage | Exit::ToolFailed => say_aside!("error: {reason}"),
+            _ => say!("{reason}"),
+        }
+        exit
+    });
+    let Some(gateway) = &arguments.monitoring.pushgateway else { return Ok(exit) };
+    let Summary { cluster, scenario, findings } = &summary;
+    match block_on(push_result(gateway, (cluster, scenario), exit, *findings, started.elapsed()))? {
+        Ok(()) => Ok(exit),
+        Err(error) => {
+            say_aside!("error: failed to push the result: {error:#}");
+            Ok(if exit == Exit::Held { Exit::ToolFailed } else { exit })
+        }
+    }
+}
+
+fn block_on<T>(work: impl Future<Output = T>) -> anyhow::Result<T> {
+    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
+}
+
+fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotStarted> {
+    let loaded = Scenario::load(&arguments.scenario);
+    let loaded = if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
+    let (mut scenario, text) = loaded.map_err(NotStarted::usage)?;
+    summary.scenario.clone_from(&scenario.name);
+    let (tool, seed) = (std::env::current_exe().map_err(anyhow::Error::from)?, arguments.seed.unwrap_or_else(new_seed));
+    let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
+    let nodes = match cluster_file(arguments, discovered.as_ref()).map_err(NotStarted::usage)? {
+        Some(file) => {
+            scenario = file.resized(scenario);
+            let unfit = |error| NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"));
+            file.serves(&scenario).map_err(unfit)?;
+            Nodes::Found { file: Box::new(file), tool }
+        }
+        None => Nodes::Started(local_binaries(arguments, &scenario, &tool)?),
+    };
+    // The alerts are asked first, so that the user confirms only a run that can start.
+    let alerts = block_on(arguments.monitoring.prepare(&scenario.alerts))??;
+    if let Nodes::Found { file, .. } = &nodes {
+        let health = block_on(Health::of(file))??;
+        if arguments.consent.confirm.is_none() && !health.cluster_name().is_empty() {
+            health.cluster_name().clone_into(&mut summary.cluster);
+        }
+        if let Some(obstacle) = health.obstacle() {
+            return Err(anyhow::anyhow!(obstacle).into());
+        }
+        if !health.is_test_cluster() {
+            arguments.consent.guard(&mut scenario);
+            let aborts: Vec<_> = scenario.alerts.abort.iter().chain(&arguments.monitoring.abort_on_alert).cloned().collect();
+            arguments.consent.admit(&health, &plan::plan_on_live_cluster(&scenario, seed, health.cluster_name(), &aborts))?;
+        }
+    }
+    let command = command_line(arguments, &nodes, seed);
+    let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
+    let options =
+        Options { scenario, text, seed, out: arguments.out.clone(), nodes, live, metrics: arguments.metrics, command };
+    let (folder, judgement) = drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
+    summary.findings = judgement.violated.len();
+    if judgement.exit == Exit::Held && !arguments.keep_data {
+        remove_data(&folder).map_err(anyhow::Error::from)?;
+    }
+    judgement.print();
+    // There is no `run.json` if the run was stopped before it began.
+    for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
+        say!("build   {program} {version}");
+    }
+    say!("seed    {seed}");
+    say!("again   {}", options.command);
+    Ok(judgement.exit)
+}
+
+fn cluster_file(arguments: &RunArguments, discovered: Option<&Discovered>) -> anyhow::Result<Option<ClusterFile>> {
+    match discovered {
+        Some(discovered) => ClusterFile::parse(discovered.text.clone(), Path::new(".")).map(Some),
+        None => arguments.cluster.as_deref().map(ClusterFile::load).transpose(),
+    }
+}
+
+fn local_binaries(arguments: &RunArguments, scenario: &Scenario, tool: &Path) -> Result<Binaries, NotStarted> {
+    let node = find_node_binary(arguments.node_binary.as_deref(), tool)?;
+    if let Some(missing) = doctor::missing(scenario, &node) {
+        let reason =
+            format!("this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos doctor` for details");
+        return Err(NotStarted::unfit(reason));
+    }
+    let previous = arguments.previous_binary.as_deref().map(|path| find_node_binary(Some(path), tool)).transpose()?;
+    Ok(Binaries { previous, ..Binaries::sound(node, tool.to_owned()) })
+}
+
+/// The command that repeats the run. It leaves out the user's consent, which is for one run.
+fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
+    let call = match nodes {
+        Nodes::Started(binaries) => binaries.tool_call(),
+        Nodes::Found { .. } => "stampede-chaos".to_owned(),
+    };
+    let paths = [
+        ("cluster", &arguments.cluster),
+        ("node-binary", &arguments.node_binary),
+        ("previous-binary", &arguments.previous_binary),
+    ];
+    let paths: String =
+        paths.iter().filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display()))).collect();
+    let tls = if arguments.tls { " --tls" } else { "" };
+    let (target, monitoring, fail_on) = (arguments.target.flags(), arguments.monitoring.flags(), arguments.gate.fail_on.flag());
+    format!("{call} run {} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}", arguments.scenario)
+}
+
+/// Picks a seed that is short enough to read aloud.
+fn new_seed() -> u64 {
+    const SEEDS: u128 = 1_000_000;
+    let nanos = run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);
+    u64::try_from(nanos % SEEDS).unwrap_or(1)
+}

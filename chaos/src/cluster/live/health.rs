@@ -1,0 +1,116 @@
+//! The state of an external cluster before a drill, as its nodes report it.
+
+use futures_util::future::join_all;
+
+use super::{DRILL_IDS, first_status, in_drill, obstacle};
+use crate::cluster::ClusterFile;
+use crate::limits;
+use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
+
+pub struct Health {
+    statuses: Vec<GetStatusResponse>,
+    /// Why each other node gave no status.
+    unreachable: Vec<String>,
+    has_serial_key: bool,
+}
+
+impl Health {
+    /// Asks every node, with reads only.
+    ///
+    /// # Errors
+    /// No node gives its status.
+    pub async fn of(file: &ClusterFile) -> anyhow::Result<Self> {
+        let nodes: Vec<_> = file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
+        let mut health = Self { statuses: Vec::new(), unreachable: Vec::new(), has_serial_key: file.serial_key.is_some() };
+        for asked in join_all(nodes.iter().map(first_status)).await {
+            match asked {
+                Ok(status) => health.statuses.push(status),
+                Err(error) => health.unreachable.push(format!("{error:#}")),
+            }
+        }
+        anyhow::ensure!(
+            !health.statuses.is_empty(),
+            "{}",
+            health.unreachable.first().map_or("there are no nodes", String::as_str)
+        );
+        Ok(health)
+    }
+
+    /// The reason why no drill is possible with this file, if there is one.
+    #[must_use]
+    pub fn obstacle(&self) -> Option<String> {
+        obstacle(&self.statuses, DRILL_IDS.start).filter(|_| !self.has_serial_key)
+    }
+
+    /// Whether the file has the cluster's serial key, and the run either finds nothing sold or needs
+    /// an empty real ledger. Such a cluster has no customers to protect.
+    #[must_use]
+    pub fn is_test_cluster(&self) -> bool {
+        let is_unused = |totals: Totals| Totals { ledger_time_ms: 0, ..totals } == Totals::default();
+        let is_empty = self.statuses.iter().all(|status| status.real_totals.is_some_and(is_unused));
+        self.has_serial_key && (is_empty || obstacle(&self.statuses, DRILL_IDS.start).is_some())
+    }
+
+    #[must_use]
+    pub fn cluster_name(&self) -> &str {
+        self.statuses.iter().map(|status| status.cluster_name.as_str()).max().unwrap_or_default()
+    }
+
+    /// Everything that keeps the cluster from being healthy.
+    #[must_use]
+    pub fn problems(&self) -> Vec<String> {
+        let of_nodes = self.statuses.iter().flat_map(|status| {
+            let flags = [
+                (!matches!(status.role(), NodeRole::Leader | NodeRole::Follower), "is no active voter"),
+                (!status.hears_leader, "has no leader"),
+                (status.draining, "is drained"),
+                (status.disk_low, "is low on disk space"),
+                (status.ledger_differs, "has a ledger that differs from the others"),
+                (status.other_serial_key, "lacks a serial key"),
+                (status.apply_lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX, "is behind in applying the log"),
+            ];
+            let flagged =
+                flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, what)| format!("node {} {what}", status.node_id));
+            let told = status.problems.iter().map(|problem| format!("node {}: {}", status.node_id, problem.description));
+            flagged.chain(told)
+        });
+        let leaders = self.statuses.iter().filter(|status| status.role() == NodeRole::Leader);
+        let followers = leaders.flat_map(|leader| &leader.members);
+        let behind = followers.filter(|member| !member.heard || member.lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX);
+        let behind = behind.map(|member| format!("node {} is not keeping up with the leader", member.node_id));
+        self.unreachable.iter().cloned().chain(of_nodes).chain(behind).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::admin::Member;
+
+    fn health(change: impl FnOnce(&mut GetStatusResponse)) -> Health {
+        let members = vec![Member { node_id: 2, heard: true, ..Member::default() }];
+        let role = NodeRole::Leader.into();
+        let mut status = GetStatusResponse { node_id: 1, role, hears_leader: true, members, ..GetStatusResponse::default() };
+        (status.drill_id, status.level) = (DRILL_IDS.start, 1);
+        change(&mut status);
+        Health { statuses: vec![status], unreachable: Vec::new(), has_serial_key: true }
+    }
+
+    #[test]
+    fn each_problem_names_its_node() {
+        assert_eq!(health(|_| {}).problems(), [""; 0]);
+        assert_eq!(health(|status| status.draining = true).problems(), ["node 1 is drained"]);
+        assert_eq!(health(|status| status.members[0].heard = false).problems(), ["node 2 is not keeping up with the leader"]);
+        assert_eq!(health(|status| status.members[0].lag_entries = u64::MAX).problems().len(), 1);
+    }
+
+    #[test]
+    fn cluster_with_orders_or_money_is_no_test_cluster() {
+        let with = |totals| health(|status| status.real_totals = Some(totals)).is_test_cluster();
+        assert!(with(Totals::default()));
+        assert!(
+            !with(Totals { orders_expired: 1, ..Totals::default() }) && !with(Totals { received_idr: 1, ..Totals::default() })
+        );
+        assert!(!Health { has_serial_key: false, ..health(|_| {}) }.is_test_cluster());
+    }
+}

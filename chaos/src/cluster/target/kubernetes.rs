@@ -1,0 +1,82 @@
+//! Discovery of a release of the Helm chart, from its StatefulSet.
+//!
+//! A kill deletes the pod, which the StatefulSet then replaces. [`super::network_policy`] cuts
+//! links. Kubernetes cannot pause a pod.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Context;
+use serde_json::Value;
+
+use super::network_policy::{self, PREFIX};
+use super::{File, NodeEntry, literal, output_of, pick};
+
+const SELECTOR: &str = "--selector=app.kubernetes.io/name=stampede,app.kubernetes.io/component=node";
+const TIMEOUT: &str = "--request-timeout=20s";
+
+pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Path) -> anyhow::Result<File> {
+    // Pinned, so that no fault or clean-up follows a change of context. A pod has no context.
+    let context =
+        output_of(&["kubectl", "config", "current-context"], "").ok().map(|name| format!("--context={}", name.trim()));
+    let scope = |namespace: Option<&str>| -> Vec<String> {
+        context.iter().cloned().chain(namespace.map(|name| format!("--namespace={name}"))).collect()
+    };
+    let instance = |set: &Value| text(&set["metadata"]["labels"]["app.kubernetes.io/instance"]).to_owned();
+    let sets = list(&scope(namespace), &["statefulsets", SELECTOR])?.into_iter().map(|set| (instance(&set), set));
+    let place = namespace.map_or("in kubectl's namespace".to_owned(), |name| format!("in the namespace {name}"));
+    let set = pick(sets.collect::<BTreeMap<_, _>>(), release, "release", &place)?;
+    let (name, scope) = (text(&set["metadata"]["name"]), scope(Some(text(&set["metadata"]["namespace"]))));
+
+    let mut file = File { nodes: nodes(&set)?, ..File::default() };
+    let command = |words: &[&str]| -> Vec<String> {
+        words.iter().map(|word| (*word).to_owned()).chain(scope.iter().map(|flag| literal(flag))).collect()
+    };
+    file.add_command("kill", command(&["kubectl", "delete", "pod", "{pod}", "--grace-period=1", "--wait=false"]));
+    file.add_command("start", command(&["kubectl", "get", "statefulset", name]));
+    // Policies only ever allow traffic. Beside another one, ours might cut nothing, and would open
+    // ports that the other keeps closed.
+    let policies = list(&scope, &["networkpolicies"])?;
+    if policies.iter().all(|policy| text(&policy["metadata"]["name"]).starts_with(PREFIX)) {
+        let tool = literal(&tool.display().to_string());
+        for action in ["cut", "heal"] {
+            file.add_command(action, command(&[&tool, network_policy::COMMAND, action, "{from.pod}", "{to.pod}", "--"]));
+        }
+    }
+    Ok(file)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn list(scope: &[String], what: &[&str]) -> anyhow::Result<Vec<Value>> {
+    let words = ["kubectl", "get", "--output=json", TIMEOUT].into_iter().chain(what.iter().copied());
+    let listed: Value =
+        serde_json::from_str(&output_of(&words.chain(scope.iter().map(String::as_str)).collect::<Vec<_>>(), "")?)?;
+    Ok(listed["items"].as_array().cloned().unwrap_or_default())
+}
+
+/// Lists the pods that the StatefulSet asks for, whether they exist at the moment or not.
+fn nodes(set: &Value) -> anyhow::Result<Vec<NodeEntry>> {
+    let (name, namespace, spec) = (text(&set["metadata"]["name"]), text(&set["metadata"]["namespace"]), &set["spec"]);
+    let containers = spec["template"]["spec"]["containers"].as_array().into_iter().flatten();
+    let ports: Vec<&Value> = containers.filter_map(|container| container["ports"].as_array()).flatten().collect();
+    let port = |name: &str| ports.iter().find(|port| port["name"] == name).map(|port| &port["containerPort"]);
+    let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
+    let node = |ordinal: u64| {
+        let pod = format!("{name}-{ordinal}");
+        let address = |of: &str| port(of).map(|port| format!("{pod}.{}.{namespace}.svc:{port}", text(&spec["serviceName"])));
+        let required =
+            |of: &str| address(of).with_context(|| format!("the StatefulSet {name} has no container port named {of}"));
+        Ok(NodeEntry {
+            id: u16::try_from(ordinal + 1)?,
+            client: required("client")?,
+            admin: required("admin")?,
+            webhook: address("webhook"),
+            tls_name: None,
+            variables: [("pod", pod.clone())].into(),
+        })
+    };
+    (first..first + spec["replicas"].as_u64().unwrap_or(1)).map(node).collect()
+}

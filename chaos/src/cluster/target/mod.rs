@@ -1,0 +1,160 @@
+//! Discovery of a deployed cluster, for `--target`. It writes the text of a cluster file, so a
+//! discovered cluster is drilled like any other.
+
+mod compose;
+mod kubernetes;
+pub mod network_policy;
+
+use std::collections::BTreeMap;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, bail, ensure};
+use serde::Serialize;
+use tempfile::TempDir;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Platform {
+    /// A Docker Compose project on this machine.
+    Compose,
+    /// A release of the Helm chart, through kubectl.
+    Kubernetes,
+}
+
+/// The flags that select a deployed cluster.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct Target {
+    /// Find the nodes of a deployed cluster, and the commands that inject its faults.
+    #[arg(long = "target", id = "target", value_enum, value_name = "PLATFORM")]
+    pub platform: Option<Platform>,
+    /// The Compose project (default: the only one that has stampede nodes).
+    #[arg(long, requires = "target", conflicts_with_all = ["namespace", "release"])]
+    pub project: Option<String>,
+    /// The Kubernetes namespace (default: that of kubectl's context).
+    #[arg(long, requires = "target")]
+    pub namespace: Option<String>,
+    /// The Helm release (default: the only one in the namespace).
+    #[arg(long, requires = "target")]
+    pub release: Option<String>,
+    /// A folder with ca.crt, and tls.crt and tls.key of the role drill (default for Compose: the
+    /// certificate of its service drill-certificate).
+    #[arg(long, requires = "target", value_name = "FOLDER")]
+    pub credentials: Option<PathBuf>,
+}
+
+/// A discovered cluster.
+pub struct Discovered {
+    /// The text of its cluster file.
+    pub text: String,
+    /// Holds a copy of the credentials, which the text names, until it is dropped.
+    _copied: Option<TempDir>,
+}
+
+impl Target {
+    /// The flags that were given, each with a leading space.
+    #[must_use]
+    pub fn flags(&self) -> String {
+        let platform = self.platform.and_then(|it| clap::ValueEnum::to_possible_value(&it)).map(|it| it.get_name().to_owned());
+        let credentials = self.credentials.as_ref().map(|folder| folder.display().to_string());
+        let values = [&platform, &self.project, &self.namespace, &self.release, &credentials];
+        let flags = ["target", "project", "namespace", "release", "credentials"].into_iter().zip(values);
+        flags.filter_map(|(flag, value)| Some(format!(" --{flag} {}", value.as_ref()?))).collect()
+    }
+
+    /// Returns `None` without `--target`. `tool` is this program, which some commands run.
+    /// `copies_credentials` lets it take the platform's own if none are named.
+    ///
+    /// # Errors
+    /// The platform's program is missing or fails, or it has no such cluster, or several.
+    pub fn discover(&self, tool: &Path, copies_credentials: bool) -> anyhow::Result<Option<Discovered>> {
+        let (mut file, copied) = match self.platform {
+            None => return Ok(None),
+            Some(Platform::Compose) => {
+                ensure!(self.namespace.is_none() && self.release.is_none(), "--target compose takes --project instead");
+                compose::discover(self.project.as_deref(), copies_credentials && self.credentials.is_none())?
+            }
+            Some(Platform::Kubernetes) => {
+                ensure!(self.project.is_none(), "--target kubernetes takes --namespace and --release instead of --project");
+                (kubernetes::discover(self.namespace.as_deref(), self.release.as_deref(), tool)?, None)
+            }
+        };
+        let folder = self.credentials.as_deref().or(copied.as_ref().map(TempDir::path));
+        file.tls_dir = folder.map(std::path::absolute).transpose()?;
+        if file.tls_dir.is_none() {
+            file.nodes.iter_mut().for_each(|node| node.tls_name = None);
+        }
+        file.nodes.sort_by_key(|node| node.id);
+        Ok(Some(Discovered { text: toml::to_string(&file)?, _copied: copied }))
+    }
+}
+
+/// The keys of a cluster file that discovery fills in.
+#[derive(Debug, Default, Serialize)]
+struct File {
+    tls_dir: Option<PathBuf>,
+    nodes: Vec<NodeEntry>,
+    commands: BTreeMap<&'static str, Vec<String>>,
+}
+
+#[derive(Debug, Serialize)]
+struct NodeEntry {
+    id: u16,
+    client: String,
+    admin: String,
+    webhook: Option<String>,
+    tls_name: Option<String>,
+    variables: BTreeMap<&'static str, String>,
+}
+
+impl File {
+    fn add_command(&mut self, name: &'static str, words: impl IntoIterator<Item = impl Into<String>>) {
+        self.commands.insert(name, words.into_iter().map(Into::into).collect());
+    }
+}
+
+/// Escapes text for a command, in which braces mark placeholders.
+fn literal(text: &str) -> String {
+    text.replace('{', "{{").replace('}', "}}")
+}
+
+/// Picks the wanted one of the groups, or the only one. `what` is also the name of its flag.
+fn pick<T>(mut groups: BTreeMap<String, T>, wanted: Option<&str>, what: &str, place: &str) -> anyhow::Result<T> {
+    let names = groups.keys().cloned().collect::<Vec<_>>().join(", ");
+    match wanted {
+        _ if groups.is_empty() => bail!("found no stampede nodes {place}: start the cluster first"),
+        Some(name) => groups.remove(name).with_context(|| format!("--{what} {name} has no nodes {place}; found: {names}")),
+        None if groups.len() > 1 => bail!("found several clusters {place}: pass --{what} with one of {names}"),
+        None => groups.into_values().next().context("there is one group"),
+    }
+}
+
+/// Runs a program with `input`, and returns what it prints.
+fn output_of(words: &[&str], input: &str) -> anyhow::Result<String> {
+    let mut command = Command::new(words[0]);
+    command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child =
+        command.spawn().with_context(|| format!("failed to run {}: install it, and put it on the PATH", words[0]))?;
+    let written = child.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(input.as_bytes()));
+    let output = child.wait_with_output()?;
+    ensure!(output.status.success(), "`{}` failed: {}", words.join(" "), String::from_utf8_lossy(&output.stderr).trim());
+    written?;
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unambiguous_cluster_is_picked() {
+        let picked = |names: &[&str], wanted| {
+            let groups = names.iter().map(|name| ((*name).to_owned(), (*name).to_owned())).collect();
+            pick(groups, wanted, "project", "here").unwrap_or_else(|error| error.to_string())
+        };
+        assert_eq!([picked(&["a"], None), picked(&["a", "b"], Some("b"))], ["a", "b"]);
+        assert!(picked(&["a", "b"], None).ends_with("pass --project with one of a, b"));
+        assert!(picked(&["a"], Some("b")).ends_with("found: a"));
+        assert!(picked(&[], None).starts_with("found no stampede nodes"));
+    }
+}

@@ -1,0 +1,96 @@
+//! The command that cuts and heals a link between two pods, with a NetworkPolicy.
+//!
+//! Policies add up to what any of them allows, so each receiver has one, which lists every sender
+//! that is cut off. Several links change at once, so a write that loses a race is tried again.
+
+use serde_json::{Value, json};
+
+use super::output_of;
+
+/// The tool's hidden subcommand.
+pub const COMMAND: &str = "kubernetes-link";
+/// Starts the name of each policy.
+pub(super) const PREFIX: &str = "stampede-drill-";
+const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+const SENDERS: &str = "/spec/ingress/0/from/0/podSelector/matchExpressions/0/values";
+/// More than the writes that can race: two for each other node.
+const ATTEMPTS_MAX: usize = 16;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Action {
+    Cut,
+    Heal,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Link {
+    action: Action,
+    /// The sender's pod.
+    from: String,
+    /// The receiver's pod.
+    to: String,
+    /// Flags for kubectl.
+    #[arg(last = true)]
+    scope: Vec<String>,
+}
+
+impl Link {
+    /// # Errors
+    /// kubectl fails for another reason than a race, or keeps losing it.
+    pub fn change(&self) -> anyhow::Result<()> {
+        let is_race = |error: &anyhow::Error| {
+            ["(Conflict)", "(AlreadyExists)", "(NotFound)"].iter().any(|reason| error.to_string().contains(reason))
+        };
+        for _ in 1..ATTEMPTS_MAX {
+            match self.attempt() {
+                Err(error) if is_race(&error) => {}
+                result => return result,
+            }
+        }
+        self.attempt()
+    }
+
+    fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
+        let scope = self.scope.iter().map(String::as_str);
+        output_of(&["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(), input)
+    }
+
+    fn attempt(&self) -> anyhow::Result<()> {
+        let name = format!("{PREFIX}{}", self.to);
+        let found = self.kubectl(&["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
+        if found.trim().is_empty() {
+            let policy = policy(&name, &self.to, &[&self.from]).to_string();
+            return match self.action {
+                Action::Cut => self.kubectl(&["create", "--validate=false", "--filename=-"], &policy).map(drop),
+                Action::Heal => Ok(()),
+            };
+        }
+        let found: Value = serde_json::from_str(&found)?;
+        let listed = found.pointer(SENDERS).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+        let mut senders: Vec<&str> = listed.filter(|sender| *sender != self.from).collect();
+        senders.extend((self.action == Action::Cut).then_some(self.from.as_str()));
+        // A run never cuts and heals at once, so no sender is added between the read and a delete.
+        if senders.is_empty() {
+            return self.kubectl(&["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"], "").map(drop);
+        }
+        let mut patch = policy(&name, &self.to, &senders);
+        patch["metadata"]["resourceVersion"] = found["metadata"]["resourceVersion"].clone();
+        self.kubectl(&["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()], "").map(drop)
+    }
+}
+
+/// Allows everything into `receiver`, except that `senders` cannot reach its peer port.
+fn policy(name: &str, receiver: &str, senders: &[&str]) -> Value {
+    let others = json!({"podSelector": {"matchExpressions": [{"key": POD_NAME, "operator": "NotIn", "values": senders}]}});
+    let open = ["client", "webhook", "admin", "metrics"].map(|port| json!({"port": port}));
+    json!({
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "NetworkPolicy",
+        "metadata": {"name": name},
+        "spec": {
+            "podSelector": {"matchLabels": {POD_NAME: receiver}},
+            "policyTypes": ["Ingress"],
+            "ingress": [{"from": [others]}, {"ports": open}],
+        },
+    })
+}

@@ -1,0 +1,78 @@
+//! The watch of a Prometheus during a run: it records when each alert fires and clears, and stops
+//! the run for those in `alerts.abort`.
+
+use std::collections::BTreeSet;
+
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+
+use super::prometheus::{Firing, Prometheus};
+use crate::checks::liveness::alerts::{AlertHistory, AlertSpan};
+use crate::history::Recorder;
+use crate::limits;
+use crate::scenario::Alerts;
+use crate::util::stats::ms;
+
+pub struct AlertWatch {
+    prometheus: Prometheus,
+    history: Mutex<AlertHistory>,
+}
+
+impl AlertWatch {
+    pub(super) fn new(prometheus: Prometheus, expected: Alerts, firing_before: BTreeSet<String>) -> Self {
+        Self { prometheus, history: Mutex::new(AlertHistory { expected, firing_before, ..AlertHistory::default() }) }
+    }
+
+    pub(in crate::run) fn history(&self) -> AlertHistory {
+        self.history.lock().clone()
+    }
+
+    /// Records alerts until the run must stop, and returns the reason.
+    pub(in crate::run) async fn trip(&self, recorder: &Recorder) -> String {
+        let AlertHistory { expected, firing_before: mut old, .. } = self.history();
+        let mut seen_at = Instant::now();
+        loop {
+            let firing = self.prometheus.firing().await;
+            let gap = seen_at.elapsed();
+            {
+                let mut history = self.history.lock();
+                history.longest_gap_ms = history.longest_gap_ms.max(gap.as_secs_f64() * 1e3);
+            }
+            match firing {
+                Ok(mut firing) => {
+                    seen_at = Instant::now();
+                    old.retain(|name| firing.remove(name).is_some());
+                    let fatal = expected.abort.iter().find(|name| firing.contains_key(*name));
+                    record(&mut self.history.lock().spans, firing, ms(recorder.now_ns()));
+                    if let Some(name) = fatal {
+                        return format!("alerts.abort: the alert {name} fired");
+                    }
+                }
+                Err(error) if !expected.abort.is_empty() && gap > limits::PROMETHEUS_SILENCE_MAX => {
+                    return format!("alerts.abort: the alerts cannot be watched: {error:#}");
+                }
+                // The gap is recorded, and a long one makes the check inconclusive.
+                Err(_) => {}
+            }
+            sleep(limits::ALERT_POLL_INTERVAL).await;
+        }
+    }
+
+    /// Waits until the expected alerts have fired and cleared, or for `alerts.wait`.
+    pub(in crate::run) async fn wait_complete(&self) {
+        let end = Instant::now() + self.history.lock().expected.wait.get();
+        while !self.history.lock().is_complete() && Instant::now() < end {
+            sleep(limits::ALERT_POLL_INTERVAL).await;
+        }
+    }
+}
+
+fn record(spans: &mut Vec<AlertSpan>, mut firing: Firing, now_ms: f64) {
+    for span in spans.iter_mut().filter(|span| span.cleared_ms.is_none()) {
+        match firing.remove(&span.name) {
+            Some(instances) => span.instances.extend(instances),
+            None => span.cleared_ms = Some(now_ms),
+        }
+    }
+    spans.extend(firing.into_iter().map(|(name, instances)| AlertSpan { name, instances, fired_ms: now_ms, cleared_ms: None }));
+}

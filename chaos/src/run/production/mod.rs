@@ -1,0 +1,96 @@
+//! Guards for a cluster with customers. See `docs/drills/guards.md`.
+//!
+//! [`Consent::admit`] decides before the run whether it may start. `real_traffic` stops it.
+
+pub(super) mod real_traffic;
+
+use std::io::{IsTerminal, stdin};
+
+use crate::checks::verdict::Exit;
+use crate::cluster::Health;
+use crate::say;
+use crate::scenario::{RealTraffic, Scenario};
+
+/// The flags with which the user agrees to a drill of a live cluster.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct Consent {
+    /// The name of the cluster to drill. Without it, the tool shows the plan and asks.
+    #[arg(long, value_name = "NAME")]
+    pub confirm: Option<String>,
+    /// Let faults take away the majority of a live cluster, which stops it for customers.
+    #[arg(long)]
+    pub allow_majority_loss: bool,
+    /// Start even if a live cluster is not healthy.
+    #[arg(long)]
+    pub allow_unhealthy: bool,
+}
+
+/// The reason why a run has no result.
+#[derive(Debug)]
+pub struct NotStarted {
+    pub exit: Exit,
+    pub reason: String,
+}
+
+impl NotStarted {
+    pub(super) fn because<T>(exit: Exit, reason: String) -> Result<T, Self> {
+        Err(Self { exit, reason })
+    }
+
+    #[must_use]
+    pub fn usage(error: anyhow::Error) -> Self {
+        Self { exit: Exit::Usage, ..error.into() }
+    }
+
+    /// The machine or the cluster lacks something that the scenario needs.
+    #[must_use]
+    pub const fn unfit(reason: String) -> Self {
+        Self { exit: Exit::Inconclusive, reason }
+    }
+}
+
+impl From<anyhow::Error> for NotStarted {
+    fn from(error: anyhow::Error) -> Self {
+        Self { exit: Exit::ToolFailed, reason: format!("{error:#}") }
+    }
+}
+
+impl Consent {
+    /// Adds the guards that the scenario does not set itself.
+    pub fn guard(&self, scenario: &mut Scenario) {
+        let guards = &mut scenario.guards;
+        guards.real_traffic.get_or_insert_with(RealTraffic::default);
+        if !self.allow_majority_loss {
+            guards.quorum_margin.get_or_insert(0);
+        }
+    }
+
+    /// Checks the cluster's health, shows the plan, and has the user confirm the cluster's name.
+    ///
+    /// # Errors
+    /// The cluster is not healthy, or the name is missing or wrong.
+    pub fn admit(&self, health: &Health, plan: &str) -> Result<(), NotStarted> {
+        let (name, problems) = (health.cluster_name(), health.problems());
+        if !problems.is_empty() && !self.allow_unhealthy {
+            let problems = problems.join("; ");
+            let reason = format!("the cluster is not healthy: {problems}. See `stampede health`, or pass --allow-unhealthy");
+            return NotStarted::because(Exit::Guarded, reason);
+        }
+        say!("{plan}");
+        let given = match &self.confirm {
+            Some(given) => given.clone(),
+            None if stdin().is_terminal() => {
+                say!("This injects faults into the live cluster {name:?}. Type its name to start:");
+                stdin().lines().next().and_then(Result::ok).unwrap_or_default()
+            }
+            None => return NotStarted::because(Exit::Usage, format!("to drill this live cluster, pass --confirm {name}")),
+        };
+        if given.trim() == name {
+            return Ok(());
+        }
+        NotStarted::because(
+            Exit::Usage,
+            format!("the cluster is named {name:?}, not {:?}: check which one you meant", given.trim()),
+        )
+    }
+}

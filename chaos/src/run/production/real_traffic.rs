@@ -1,0 +1,160 @@
+//! The guard `guards.real_traffic`, which stops a run when customers' calls keep failing.
+//!
+//! It reads each node's metrics, which leave out the calls of drills. A call that reaches no node is
+//! in no metric; an alert from outside the cluster can cover those.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::client::{NodeAddress, channel};
+use crate::cluster::Cluster;
+use crate::limits;
+use crate::proto::admin::GetMetricsRequest;
+use crate::proto::admin::support_service_client::SupportServiceClient;
+use crate::scenario::RealTraffic;
+
+/// The status codes that the availability objective counts as failures.
+const FAILURES: [&str; 6] = ["Unavailable", "DeadlineExceeded", "Internal", "Unknown", "DataLoss", "ResourceExhausted"];
+/// The latency bucket of the calls that took at most a second.
+const FAST: &str = "le=\"1.0\"";
+
+/// Waits until the guard trips, and returns the reason.
+pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
+    let mut guard = Guard { limit, last: BTreeMap::new(), suffering: None };
+    let client = |address: NodeAddress| (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)));
+    let (mut nodes, mut seen_at): (Vec<_>, _) = (cluster.addresses().into_iter().map(client).collect(), Instant::now());
+    loop {
+        let read = nodes.iter_mut().map(async |(node, support)| {
+            let metrics = timeout(limits::GUARD_INTERVAL, support.get_metrics(GetMetricsRequest {})).await.ok()?.ok()?;
+            Some((*node, Calls::of(&metrics.get_ref().page)))
+        });
+        let (counted, now) = (join_all(read).await.into_iter().flatten().collect::<Vec<_>>(), Instant::now());
+        if !counted.is_empty() {
+            seen_at = now;
+        } else if now - seen_at >= limit.lasts.get() {
+            return format!("guards.real_traffic: no node has given its metrics for {}", limit.lasts);
+        }
+        if let Some(reason) = guard.observe(counted, now) {
+            return reason;
+        }
+        sleep(limits::GUARD_INTERVAL).await;
+    }
+}
+
+/// Real unary calls and notifications since a node's start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Calls {
+    all: u64,
+    failed: u64,
+    slow: u64,
+}
+
+impl Calls {
+    fn of(page: &str) -> Self {
+        let (mut calls, mut timed, mut fast, mut sold_out) = (Self::default(), 0, 0, 0);
+        for (series, value) in page.lines().filter_map(|line| line.rsplit_once(' ')) {
+            let (Ok(count), (name, labels)) = (value.parse::<u64>(), series.split_once('{').unwrap_or((series, ""))) else {
+                continue;
+            };
+            let is_call = labels.contains("\"unary\"") && labels.contains("\"stampede.v1.IssuanceService\"");
+            let mut add = |has_failed: bool| {
+                calls.all += count;
+                calls.failed += if has_failed { count } else { 0 };
+            };
+            match name {
+                "grpc_server_handled_total" if is_call => {
+                    add(FAILURES.iter().any(|code| labels.contains(&format!("grpc_code=\"{code}\""))));
+                }
+                "stampede_webhook_notices_total" => add(labels.contains("outcome=\"unavailable\"")),
+                "grpc_server_handling_seconds_count" if is_call => timed += count,
+                "grpc_server_handling_seconds_bucket" if is_call && labels.contains(FAST) => fast += count,
+                "stampede_stock_exhausted_refusals_total" => sold_out += count,
+                _ => {}
+            }
+        }
+        Self { failed: calls.failed.saturating_sub(sold_out), slow: timed.saturating_sub(fast), ..calls }
+    }
+
+    /// A restarted node counts from 0 again.
+    fn since(self, last: Self) -> Self {
+        let last = if self.all < last.all { Self::default() } else { last };
+        Self {
+            all: self.all - last.all,
+            failed: self.failed.saturating_sub(last.failed),
+            slow: self.slow.saturating_sub(last.slow),
+        }
+    }
+}
+
+struct Guard {
+    limit: RealTraffic,
+    last: BTreeMap<u16, Calls>,
+    /// Since when every reading with calls has been above the limit, and its bad and all calls.
+    suffering: Option<(Instant, u64, u64)>,
+}
+
+impl Guard {
+    fn observe(&mut self, counted: Vec<(u16, Calls)>, now: Instant) -> Option<String> {
+        let new = counted.into_iter().filter_map(|(node, calls)| Some(calls.since(self.last.insert(node, calls)?)));
+        // A call that timed out is both, so the larger count is the safe sum.
+        let (bad, all) = new.fold((0, 0), |(bad, all), calls| (bad + calls.failed.max(calls.slow), all + calls.all));
+        if all == 0 {
+            return None;
+        }
+        if bad * 1_000_000 <= all * u64::from(self.limit.failing.ppm()) {
+            self.suffering = None;
+            return None;
+        }
+        let (since, bad_sum, all_sum) = self.suffering.get_or_insert((now, 0, 0));
+        (*bad_sum, *all_sum) = (*bad_sum + bad, *all_sum + all);
+        let RealTraffic { failing, lasts } = self.limit;
+        (now - *since >= lasts.get()).then(|| {
+            format!(
+                "guards.real_traffic: {bad_sum} of {all_sum} real calls failed or took over 1 s; above {failing} for {lasts}"
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn only_real_failures_count() {
+        let call = "grpc_type=\"unary\",grpc_service=\"stampede.v1.IssuanceService\"";
+        let page = format!(
+            "grpc_server_handled_total{{{call},grpc_code=\"OK\"}} 90\n\
+             grpc_server_handled_total{{{call},grpc_code=\"NotFound\"}} 3\n\
+             grpc_server_handled_total{{{call},grpc_code=\"Unavailable\"}} 5\n\
+             grpc_server_handled_total{{{call},grpc_code=\"ResourceExhausted\"}} 2\n\
+             grpc_server_handled_total{{grpc_type=\"unary\",grpc_service=\"admin\",grpc_code=\"Unavailable\"}} 50\n\
+             grpc_server_handling_seconds_bucket{{le=\"1.0\",{call}}} 96\n\
+             grpc_server_handling_seconds_count{{{call}}} 100\n\
+             stampede_webhook_notices_total{{outcome=\"unavailable\"}} 1\n\
+             stampede_stock_exhausted_refusals_total 2\n"
+        );
+        assert_eq!(Calls::of(&page), Calls { all: 101, failed: 6, slow: 4 });
+    }
+
+    /// Returns the second at which the guard trips, given each second's failed calls out of 10.
+    fn trips_at(failures: &[u64]) -> Option<usize> {
+        let mut guard = Guard { limit: RealTraffic::default(), last: BTreeMap::new(), suffering: None };
+        let (start, mut calls) = (Instant::now(), Calls { all: 500, failed: 400, slow: 0 });
+        (0..).zip(failures).position(|(second, failed)| {
+            calls = Calls { all: calls.all + 10, failed: calls.failed + failed, slow: 0 };
+            guard.observe(vec![(1, calls)], start + Duration::from_secs(second)).is_some()
+        })
+    }
+
+    #[test]
+    fn an_election_does_not_trip_it_but_lasting_failures_do() {
+        assert_eq!(trips_at(&[[10, 10, 10, 0, 0]; 5].concat()), None);
+        assert_eq!(trips_at(&[2; 30]), None);
+        assert_eq!(trips_at(&[3; 30]), Some(11));
+    }
+}

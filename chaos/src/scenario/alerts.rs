@@ -1,0 +1,51 @@
+//! The `[alerts]` table: what a scenario expects of the alerts in a Prometheus.
+
+use std::collections::BTreeSet;
+
+use anyhow::ensure;
+use serde::{Deserialize, Serialize};
+
+use super::Span;
+
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Alerts {
+    /// Each must fire after the first fault, and clear again.
+    pub fire: BTreeSet<String>,
+    /// None may fire. [`Self::OTHERS`] stands for every alert that is not in `fire`.
+    pub quiet: BTreeSet<String>,
+    /// The run is stopped if one fires.
+    pub abort: BTreeSet<String>,
+    /// How long the run waits at its end for those in `fire` to fire and clear.
+    pub wait: Span,
+}
+
+impl Default for Alerts {
+    fn default() -> Self {
+        Self { fire: BTreeSet::new(), quiet: BTreeSet::new(), abort: BTreeSet::new(), wait: Span::from_millis(120_000) }
+    }
+}
+
+impl Alerts {
+    pub const OTHERS: &str = "*";
+
+    /// The alerts that it names.
+    pub fn names(&self) -> impl Iterator<Item = &String> {
+        self.fire.iter().chain(self.quiet.iter().filter(|name| *name != Self::OTHERS)).chain(&self.abort)
+    }
+
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.fire.is_empty() && self.quiet.is_empty() && self.abort.is_empty()
+    }
+
+    /// # Errors
+    /// An alert must both fire and not fire.
+    pub fn check(&self) -> anyhow::Result<()> {
+        for (key, names) in [("quiet", &self.quiet), ("abort", &self.abort)] {
+            let both = self.fire.intersection(names).next();
+            ensure!(both.is_none(), "{} is in both alerts.fire and alerts.{key}: remove one", both.map_or("", String::as_str));
+        }
+        Ok(())
+    }
+}

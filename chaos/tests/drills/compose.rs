@@ -1,0 +1,153 @@
+//! Live drills of `cluster-config/compose.yml`, found with `--target compose`, while a customer buys.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use serde_json::{Value, json};
+use stampede_chaos::checks::verdict::Verdict;
+
+use crate::support::requires::compose_command;
+use crate::support::{TOOL, exclusive, node_program, verdict};
+
+const SCENARIO: &str = r#"
+name = "compose"
+hypothesis = "kills and network cuts lose no order"
+cluster = { nodes = 3 }
+phases = { warm_up = "1s", faults = "22s", settle = "3s" }
+clients = { attempt_deadline = "3s" }
+traffic = { like = "ordinary", orders = "15/s" }
+required = { kill-leader = 1, isolate-leader = 1 }
+
+[faults]
+at = [{ kind = "FIRST", at = "100ms", lasts = "5s" }, { kind = "SECOND", at = "13s", lasts = "5s" }]
+"#;
+
+#[track_caller]
+fn stdout(output: Output) -> String {
+    let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    assert!(output.status.success(), "{}: {out}{err}", output.status);
+    out
+}
+
+struct Project {
+    compose: Vec<&'static str>,
+    /// Also the tag of its image.
+    name: String,
+    folder: tempfile::TempDir,
+    /// Each node's client, webhook and admin port on this machine.
+    ports: Vec<u16>,
+}
+
+impl Drop for Project {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", String::from_utf8_lossy(&self.compose("logs --tail 40").stdout));
+        }
+        self.compose("down --volumes --timeout 1");
+        let _removed = Command::new("docker").args(["rmi", &self.name]).output();
+    }
+}
+
+impl Project {
+    fn config() -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config")
+    }
+
+    /// Starts the shipped file, with other ports on this machine because the usual ones may be taken.
+    fn start(compose: Vec<&'static str>) -> Self {
+        // Below the ephemeral range, so that they stay free while a container is down.
+        let free = (9_100..10_000).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok());
+        let name = format!("stampede-drill-test-{}", std::process::id());
+        let project = Self { compose, name, folder: tempfile::tempdir().unwrap(), ports: free.take(9).collect() };
+        let mut ports = project.ports.chunks(3);
+        let shipped = std::fs::read_to_string(Self::config().join("compose.yml")).unwrap();
+        let lines = shipped.lines().map(|line| match line.contains(":7700\"").then(|| ports.next().unwrap()) {
+            Some([a, b, c]) => format!("    ports: ['127.0.0.1:{a}:7700', '127.0.0.1:{b}:7702', '127.0.0.1:{c}:7703']"),
+            _ => line.to_owned(),
+        });
+        std::fs::write(project.path("compose.yml"), lines.collect::<Vec<_>>().join("\n")).unwrap();
+        stdout(Command::new(Self::config().join("containers/image.sh")).arg(&project.name).arg(node_program()).output().unwrap());
+        stdout(project.compose("up --detach node-1 node-2 node-3"));
+        stdout(project.compose("exec -T node-1 stampede init --wait --timeout 90s"));
+        let issuer = stdout(project.compose("ps --all --quiet admin-certificate"));
+        let admin = format!("{}:/certs/admin-compose", issuer.trim());
+        stdout(Command::new("docker").args(["cp", &admin]).arg(project.path("admin")).output().unwrap());
+        project
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn compose(&self, arguments: &str) -> Output {
+        let mut command = Command::new(self.compose[0]);
+        command.args(&self.compose[1..]).arg("--project-directory").arg(Self::config()).args(["--project-name", &self.name]);
+        command.arg("--file").arg(self.path("compose.yml")).args(arguments.split(' ')).env("STAMPEDE_IMAGE", &self.name);
+        command.output().unwrap()
+    }
+
+    /// Runs the product's client, which repeats a call until it knows the outcome.
+    fn cli(&self, arguments: &str) -> Value {
+        let at = |nth: usize| self.ports.chunks(3).map(|ports| format!("127.0.0.1:{}", ports[nth])).collect::<Vec<_>>().join(",");
+        let mut command = Command::new(node_program());
+        command.args(arguments.split(' ')).args(["--server", &at(0), "--admin", &at(2), "--tls-dir"]).arg(self.path("admin"));
+        command.args(["--context", "none", "--timeout", "60s", "--output", "json"]);
+        serde_json::from_str(&stdout(command.output().unwrap())).unwrap()
+    }
+
+    /// Buys two stamps, and returns the order as the customer saw it then.
+    fn buy(&self) -> Value {
+        let id = self.cli("order place --series EM1 --quantity 2")["order_id"].as_str().unwrap().to_owned();
+        self.cli(&format!("order pay {id} --gateway manual --amount-idr 20000"));
+        self.cli(&format!("order get {id}"))
+    }
+
+    fn tool(&self, arguments: &[&str]) -> Output {
+        let mut command = Command::new(TOOL);
+        command.args(arguments).args(["--target", "compose", "--project", &self.name]).current_dir(&self.folder).output().unwrap()
+    }
+
+    fn drill(&self, [first, second]: [&str; 2]) {
+        std::fs::write(self.path("drill.toml"), SCENARIO.replace("FIRST", first).replace("SECOND", second)).unwrap();
+        self.cli("health --wait");
+        let printed = stdout(self.tool(&["run", "drill.toml", "--confirm", "stampede", "--fail-on", "safety", "--out", first]));
+        assert_eq!(verdict::broken(&self.path(first)), Vec::<String>::new(), "{printed}");
+        let verdict: Verdict = serde_json::from_slice(&std::fs::read(self.path(first).join("verdict.json")).unwrap()).unwrap();
+        assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100 && verdict.faults.len() == 2, "{printed}");
+    }
+}
+
+#[test]
+fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
+    let _machine = exclusive();
+    let Some(compose) = compose_command() else { return };
+    let project = Project::start(compose);
+    project.cli("series open EM1 --capacity 100000");
+    let mut bought: Vec<Value> = (0..5).map(|_| project.buy()).collect();
+
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let pause = || std::thread::sleep(std::time::Duration::from_millis(300));
+        let purchases = std::iter::repeat_with(pause).take_while(|()| !is_done.load(Ordering::Relaxed)).map(|()| project.buy());
+        let customer = scope.spawn(|| purchases.collect::<Vec<_>>());
+        let faults = [["kill-leader", "isolate-leader"], ["isolate-leader", "kill-leader"]];
+        let drilled = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| faults.map(|faults| project.drill(faults))));
+        is_done.store(true, Ordering::Relaxed);
+        drilled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        bought.extend(customer.join().unwrap());
+    });
+
+    assert!(bought.len() > 20, "the customer bought only {} times", bought.len());
+    for then in &bought {
+        let now = project.cli(&format!("order get {}", then["order_id"].as_str().unwrap()));
+        assert_eq!((&now["state"], &now["codes"]), (&json!("issued"), &then["codes"]), "{now}");
+        assert_eq!(now["codes"].as_array().unwrap().len(), 2);
+    }
+    let listed = project.cli("order list").to_string();
+    assert_eq!(listed.matches("\"order_id\"").count(), bought.len(), "no order of a drill is among the real ones");
+    assert_eq!(project.cli("refund list").to_string().matches("payment_id").count(), 0);
+    assert_eq!(project.cli("check invariants")["violations"], json!([]));
+    stdout(project.tool(&["heal", "."]));
+}
