@@ -130,6 +130,13 @@ async fn settle(cluster: &Cluster, workload: &Workload) {
             sleep(POLL_INTERVAL).await;
         }
     }
+    // The leader learns at its next poll that the disks have room again.
+    while cluster.running().iter().any(|(_, node, _)| node.status().refuses_new_orders) {
+        if cluster.world.is_violated() || is_over(cluster, deadline, "StillRefusingOrders", 0) {
+            return;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
     // Wait for the clients' calls in flight, after which the state no longer changes.
     while workload.oracle.in_flight() > 0 {
         if cluster.world.is_violated() || is_over(cluster, deadline, "StillInFlight", 0) {
