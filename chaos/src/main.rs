@@ -95,10 +95,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             let node = find_node_binary(node_binary.as_deref(), &std::env::current_exe()?)?;
             doctor::examine_and_print(&node)
         }
-        Command::Heal { folder, cluster, target } => match heal_commands(cluster.as_deref(), &target) {
-            Ok(confirmed) => heal::heal_and_print(&folder, &confirmed),
-            Err(error) => Ok(usage(&error)),
-        },
+        Command::Heal { folder, cluster, target } => heal_runs(&folder, cluster.as_deref(), &target),
         Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
             Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default()).map(|()| Exit::Held),
             Err(error) => Ok(usage(&error)),
@@ -120,11 +117,20 @@ fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCo
     Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
 }
 
-fn heal_commands(cluster: Option<&Path>, target: &Target) -> anyhow::Result<ConfirmedCommands> {
-    match target.discover(&std::env::current_exe()?, false)? {
-        Some(found) => ClusterFile::parse_confirmed(found.text),
-        None => load_confirmed_commands(cluster),
+fn heal_runs(folder: &Path, cluster: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
+    let found = target.discover(&std::env::current_exe()?, false).and_then(|found| match found {
+        Some(found) => Ok((ClusterFile::parse_confirmed(found.text)?, found.leftovers)),
+        None => Ok((load_confirmed_commands(cluster)?, Vec::new())),
+    });
+    let (confirmed, leftovers) = match found {
+        Ok(found) => found,
+        Err(error) => return Ok(usage(&error)),
+    };
+    for leftover in leftovers {
+        leftover.undo()?;
+        say!("healed   {}", leftover.what);
     }
+    heal::heal_and_print(folder, &confirmed)
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {

@@ -46,6 +46,9 @@ pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
         of(&[RaftSafety], format!("logs were compared from index {}, without the commands of other ledgers", live.first_index)),
         of(&[DiskFaults], "the tool cannot see the exit codes of nodes that it did not start".into()),
     ];
+    if live.skips_webhooks {
+        narrowed.push(of(&[Notifications], "no notification was sent to the webhook port".into()));
+    }
     if others > 0 {
         let why =
             format!("{others} commands of other ledgers ran meanwhile, so a trace of the drill shows only if it exceeds them");

@@ -14,7 +14,7 @@ use stampede_chaos::run::monitoring::push_result;
 use stampede_chaos::run::production::NotStarted;
 use stampede_chaos::run::progress::ProgressMode;
 use stampede_chaos::run::{self, Options, tui};
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos::scenario::{Scenario, Share};
 use stampede_chaos::{say, say_aside};
 
 use super::RunArguments;
@@ -59,6 +59,11 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     summary.scenario.clone_from(&scenario.name);
     let (tool, seed) = (std::env::current_exe().map_err(anyhow::Error::from)?, arguments.seed.unwrap_or_else(new_seed));
     let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
+    if let Some(left) = discovered.iter().flat_map(|found| &found.leftovers).next() {
+        let reason =
+            format!("{} of another drill is still there; run `stampede-chaos heal{}`", left.what, arguments.target.flags());
+        return Err(NotStarted { exit: Exit::Guarded, reason });
+    }
     let nodes = match cluster_file(arguments, discovered.as_ref()).map_err(NotStarted::usage)? {
         Some(file) => {
             scenario = file.resized(scenario);
@@ -75,14 +80,7 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
         if arguments.consent.confirm.is_none() && !health.cluster_name().is_empty() {
             health.cluster_name().clone_into(&mut summary.cluster);
         }
-        if let Some(obstacle) = health.obstacle() {
-            return Err(anyhow::anyhow!(obstacle).into());
-        }
-        if !health.is_test_cluster() {
-            arguments.consent.guard(&mut scenario);
-            let aborts: Vec<_> = scenario.alerts.abort.iter().chain(&arguments.monitoring.abort_on_alert).cloned().collect();
-            arguments.consent.admit(&health, &plan::plan_on_live_cluster(&scenario, seed, health.cluster_name(), &aborts))?;
-        }
+        admit(arguments, &health, &mut scenario, seed)?;
     }
     let command = command_line(arguments, &nodes, seed);
     let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
@@ -101,6 +99,28 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     say!("seed    {seed}");
     say!("again   {}", options.command);
     Ok(judgement.exit)
+}
+
+/// Decides whether the run may start on an external cluster, and fits the scenario to it.
+fn admit(arguments: &RunArguments, health: &Health, scenario: &mut Scenario, seed: u64) -> Result<(), NotStarted> {
+    if let Some(obstacle) = health.obstacle() {
+        return Err(anyhow::anyhow!(obstacle).into());
+    }
+    if health.is_test_cluster() {
+        return Ok(());
+    }
+    let through_webhook = &mut scenario.traffic.shares.through_webhook;
+    if let Some(problem) = health.webhook_problem.as_ref().filter(|_| *through_webhook > Share::default()) {
+        // A cluster without gateways has no such port. A file that names one, though, expects it.
+        if arguments.cluster.is_some() {
+            return Err(NotStarted::unfit(format!("{problem}; check its address, or set traffic.shares.through_webhook to 0")));
+        }
+        say!("note       every payment goes over gRPC, because {problem}");
+        *through_webhook = Share::default();
+    }
+    arguments.consent.guard(scenario);
+    let aborts: Vec<_> = scenario.alerts.abort.iter().chain(&arguments.monitoring.abort_on_alert).cloned().collect();
+    arguments.consent.admit(health, &plan::plan_on_live_cluster(scenario, seed, health.cluster_name(), &aborts))
 }
 
 fn cluster_file(arguments: &RunArguments, discovered: Option<&Discovered>) -> anyhow::Result<Option<ClusterFile>> {

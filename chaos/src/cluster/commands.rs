@@ -11,6 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
@@ -28,6 +30,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct Runner {
     pub(super) output_path: PathBuf,
     pub(super) journal: Journal,
+}
+
+/// Ends the children of a command that was abandoned, so that its fault cannot land after the undo.
+struct KilledGroup(Option<Pid>);
+
+impl Drop for KilledGroup {
+    fn drop(&mut self) {
+        // An error means that they have all exited.
+        let _gone = self.0.map(|group| killpg(group, Signal::SIGKILL));
+    }
 }
 
 impl Runner {
@@ -50,7 +62,9 @@ impl Runner {
             .kill_on_drop(true)
             .spawn()
             .with_context(|| format!("starting the command `{shown}`"))?;
+        let mut unfinished = KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
+        unfinished.0.take_if(|_| ended.is_ok());
         let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.output_path.display());
         let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: see {log}"))??;
         ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}");

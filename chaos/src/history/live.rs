@@ -17,6 +17,9 @@ pub struct LiveFacts {
     pub first_index: u64,
     /// The ledger's clock at that index.
     pub ledger_time_ms: i64,
+    /// Every payment went over gRPC.
+    #[serde(default)]
+    pub skips_webhooks: bool,
 }
 
 /// The totals of the real ledger, as one node reported them.

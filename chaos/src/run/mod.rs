@@ -179,7 +179,9 @@ fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Inte
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let ended = ended.and_then(|ended| close_evidence(ended, writer, alerts, &folder));
     // Undo what the run could not, and scan for leftovers that the journal does not list.
-    let healed = undo::heal(folder.root(), Duration::ZERO, &options.nodes.confirmed()).context("cleaning up after the run")?;
+    // A request that an abandoned command has already sent may still take effect.
+    let quiet = if matches!(options.nodes, Nodes::Found { .. }) { limits::ORPHAN_WAIT } else { Duration::ZERO };
+    let healed = undo::heal(folder.root(), quiet, &options.nodes.confirmed()).context("cleaning up after the run")?;
     let ended = match ended {
         // A signal to the process group also kills a child that has just started, and that failure
         // may be noticed first.

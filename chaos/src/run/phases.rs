@@ -25,7 +25,7 @@ use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
-use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder};
+use crate::history::{HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder};
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
 use crate::run::progress::Progress;
@@ -61,7 +61,9 @@ pub(super) async fn run_phases(
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
     let mut facts = initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
-    facts.write(folder).context("writing run.json")?;
+    // An external cluster's key is stored only once that has proved to be a test cluster.
+    let serial_key = if matches!(options.nodes, Nodes::Found { .. }) { String::new() } else { facts.serial_key.clone() };
+    RunFacts { serial_key, ..facts.clone() }.write(folder).context("writing run.json")?;
     cluster.form(scenario).await.context("forming the cluster")?;
     if let Nodes::Found { .. } = options.nodes {
         // External nodes report their version only now that they have been contacted.
@@ -159,7 +161,9 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         seed: options.seed,
         nodes: cluster.nodes().iter().map(Node::id).collect(),
         serial_key: cluster.serial_key().to_owned(),
-        live: cluster.live(),
+        live: cluster
+            .live()
+            .map(|live| LiveFacts { skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(), ..live }),
         bounds: scenario.judge_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
         provoked: provoked(scenario),

@@ -68,7 +68,9 @@ impl Project {
             _ => line.to_owned(),
         });
         std::fs::write(project.path("compose.yml"), lines.collect::<Vec<_>>().join("\n")).unwrap();
-        stdout(Command::new(Self::config().join("containers/image.sh")).arg(&project.name).arg(node_program()).output().unwrap());
+        stdout(
+            Command::new(Self::config().join("containers/image.sh")).arg(&project.name).arg(node_program()).output().unwrap(),
+        );
         stdout(project.compose("up --detach node-1 node-2 node-3"));
         stdout(project.compose("exec -T node-1 stampede init --wait --timeout 90s"));
         let issuer = stdout(project.compose("ps --all --quiet admin-certificate"));
@@ -90,7 +92,8 @@ impl Project {
 
     /// Runs the product's client, which repeats a call until it knows the outcome.
     fn cli(&self, arguments: &str) -> Value {
-        let at = |nth: usize| self.ports.chunks(3).map(|ports| format!("127.0.0.1:{}", ports[nth])).collect::<Vec<_>>().join(",");
+        let at =
+            |nth: usize| self.ports.chunks(3).map(|ports| format!("127.0.0.1:{}", ports[nth])).collect::<Vec<_>>().join(",");
         let mut command = Command::new(node_program());
         command.args(arguments.split(' ')).args(["--server", &at(0), "--admin", &at(2), "--tls-dir"]).arg(self.path("admin"));
         command.args(["--context", "none", "--timeout", "60s", "--output", "json"]);
@@ -106,7 +109,12 @@ impl Project {
 
     fn tool(&self, arguments: &[&str]) -> Output {
         let mut command = Command::new(TOOL);
-        command.args(arguments).args(["--target", "compose", "--project", &self.name]).current_dir(&self.folder).output().unwrap()
+        command
+            .args(arguments)
+            .args(["--target", "compose", "--project", &self.name])
+            .current_dir(&self.folder)
+            .output()
+            .unwrap()
     }
 
     fn drill(&self, [first, second]: [&str; 2]) {

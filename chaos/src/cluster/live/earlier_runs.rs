@@ -229,7 +229,9 @@ mod tests {
 
     #[test]
     fn newest_run_sorts_first_and_its_entry_fits_a_payment_id() {
-        let entry = |first_index, drill_id| entry_id(LiveFacts { drill_id, first_index, ledger_time_ms: 0 }, &fingerprint(&[]));
+        let entry = |first_index, drill_id| {
+            entry_id(LiveFacts { drill_id, first_index, ledger_time_ms: 0, skips_webhooks: false }, &fingerprint(&[]))
+        };
         let (newer, older) = (entry(1_000, u64::MAX), entry(999, 5));
         assert!(newer < older && newer.len() <= 64, "{newer} {older}");
         assert_eq!(parse_entry(&older), Some((5, fingerprint(&[]).as_str())));

@@ -1,9 +1,16 @@
 //! The state of an external cluster before a drill, as its nodes report it.
 
 use futures_util::future::join_all;
+use http_body_util::Empty;
+use hyper::body::Bytes;
+use hyper_util::client::legacy;
+use hyper_util::rt::TokioExecutor;
+use tokio::time::timeout;
 
 use super::{DRILL_IDS, first_status, in_drill, obstacle};
+use crate::client::NodeAddress;
 use crate::cluster::ClusterFile;
+use crate::host::network::Connector;
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
 
@@ -12,6 +19,8 @@ pub struct Health {
     /// Why each other node gave no status.
     unreachable: Vec<String>,
     has_serial_key: bool,
+    /// Why some node's webhook port cannot be used, if so.
+    pub webhook_problem: Option<String>,
 }
 
 impl Health {
@@ -21,7 +30,12 @@ impl Health {
     /// No node gives its status.
     pub async fn of(file: &ClusterFile) -> anyhow::Result<Self> {
         let nodes: Vec<_> = file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
-        let mut health = Self { statuses: Vec::new(), unreachable: Vec::new(), has_serial_key: file.serial_key.is_some() };
+        let mut health = Self {
+            statuses: Vec::new(),
+            unreachable: Vec::new(),
+            has_serial_key: file.serial_key.is_some(),
+            webhook_problem: None,
+        };
         for asked in join_all(nodes.iter().map(first_status)).await {
             match asked {
                 Ok(status) => health.statuses.push(status),
@@ -33,6 +47,8 @@ impl Health {
             "{}",
             health.unreachable.first().map_or("there are no nodes", String::as_str)
         );
+        let responding = nodes.iter().filter(|node| health.statuses.iter().any(|it| it.node_id == u64::from(node.node)));
+        health.webhook_problem = join_all(responding.map(webhook_problem)).await.into_iter().flatten().next();
         Ok(health)
     }
 
@@ -82,6 +98,15 @@ impl Health {
     }
 }
 
+/// A node listens there only if it has a gateway's secret. A proxy such as Docker's accepts the
+/// connection anyway, so this waits for an HTTP response, of any status.
+async fn webhook_problem(node: &NodeAddress) -> Option<String> {
+    let client = legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.door.for_webhooks()));
+    let ask =
+        async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, client.get(format!("http://{}/", node.webhook).parse()?)).await??) };
+    ask.await.err().map(|error| format!("the webhook port of node {} does not respond: {}", node.node, error.root_cause()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -93,7 +118,7 @@ mod tests {
         let mut status = GetStatusResponse { node_id: 1, role, hears_leader: true, members, ..GetStatusResponse::default() };
         (status.drill_id, status.level) = (DRILL_IDS.start, 1);
         change(&mut status);
-        Health { statuses: vec![status], unreachable: Vec::new(), has_serial_key: true }
+        Health { statuses: vec![status], unreachable: Vec::new(), has_serial_key: true, webhook_problem: None }
     }
 
     #[test]

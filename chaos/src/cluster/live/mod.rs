@@ -64,7 +64,12 @@ pub(super) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLed
         |mut client: DrillLedgerServiceClient<_>| async move { client.get_webhook_secret(GetWebhookSecretRequest {}).await };
     let secret = until_served(&clients, fetch).await.context("fetching the drill's webhook secret")?.secret;
     Ok(Some(DrillLedger {
-        facts: LiveFacts { drill_id, first_index: newest.applied_index, ledger_time_ms: totals.ledger_time_ms },
+        facts: LiveFacts {
+            drill_id,
+            first_index: newest.applied_index,
+            ledger_time_ms: totals.ledger_time_ms,
+            skips_webhooks: false,
+        },
         gateways: GatewaySecrets { midtrans_server_key: secret.clone(), xendit_callback_token: secret },
     }))
 }

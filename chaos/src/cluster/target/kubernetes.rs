@@ -10,10 +10,9 @@ use anyhow::Context;
 use serde_json::Value;
 
 use super::network_policy::{self, PREFIX};
-use super::{File, NodeEntry, literal, output_of, pick};
+use super::{File, Leftover, NodeEntry, literal, output_of, pick};
 
 const SELECTOR: &str = "--selector=app.kubernetes.io/name=stampede,app.kubernetes.io/component=node";
-const TIMEOUT: &str = "--request-timeout=20s";
 
 pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Path) -> anyhow::Result<File> {
     // Pinned, so that no fault or clean-up follows a change of context. A pod has no context.
@@ -37,12 +36,23 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
     // Policies only ever allow traffic. Beside another one, ours might cut nothing, and would open
     // ports that the other keeps closed.
     let policies = list(&scope, &["networkpolicies"])?;
-    if policies.iter().all(|policy| text(&policy["metadata"]["name"]).starts_with(PREFIX)) {
+    let policies: Vec<&str> = policies.iter().map(|policy| text(&policy["metadata"]["name"])).collect();
+    if policies.iter().all(|policy| policy.starts_with(PREFIX)) {
         let tool = literal(&tool.display().to_string());
         for action in ["cut", "heal"] {
             file.add_command(action, command(&[&tool, network_policy::COMMAND, action, "{from.pod}", "{to.pod}", "--"]));
         }
     }
+    let ours = file.nodes.iter().map(|node| format!("{PREFIX}{}", node.variables["pod"]));
+    let leftover = |policy: String| Leftover {
+        what: format!("the NetworkPolicy {policy}"),
+        undo: ["kubectl", "delete", "networkpolicy", &policy, "--ignore-not-found"]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(scope.clone())
+            .collect(),
+    };
+    file.leftovers = ours.filter(|policy| policies.contains(&policy.as_str())).map(leftover).collect();
     Ok(file)
 }
 
@@ -51,7 +61,8 @@ fn text(value: &Value) -> &str {
 }
 
 fn list(scope: &[String], what: &[&str]) -> anyhow::Result<Vec<Value>> {
-    let words = ["kubectl", "get", "--output=json", TIMEOUT].into_iter().chain(what.iter().copied());
+    // No `--request-timeout`: with it, kubectl in a pod ignores its service account.
+    let words = ["kubectl", "get", "--output=json"].into_iter().chain(what.iter().copied());
     let listed: Value =
         serde_json::from_str(&output_of(&words.chain(scope.iter().map(String::as_str)).collect::<Vec<_>>(), "")?)?;
     Ok(listed["items"].as_array().cloned().unwrap_or_default())

@@ -47,8 +47,24 @@ pub struct Target {
 pub struct Discovered {
     /// The text of its cluster file.
     pub text: String,
+    pub leftovers: Vec<Leftover>,
     /// Holds a copy of the credentials, which the text names, until it is dropped.
     _copied: Option<TempDir>,
+}
+
+/// A fault that the platform still shows. A drill's pod can die together with its undo journal.
+#[derive(Debug)]
+pub struct Leftover {
+    pub what: String,
+    undo: Vec<String>,
+}
+
+impl Leftover {
+    /// # Errors
+    /// The platform's program fails.
+    pub fn undo(&self) -> anyhow::Result<()> {
+        output_of(&self.undo.iter().map(String::as_str).collect::<Vec<_>>(), "").map(drop)
+    }
 }
 
 impl Target {
@@ -85,7 +101,7 @@ impl Target {
             file.nodes.iter_mut().for_each(|node| node.tls_name = None);
         }
         file.nodes.sort_by_key(|node| node.id);
-        Ok(Some(Discovered { text: toml::to_string(&file)?, _copied: copied }))
+        Ok(Some(Discovered { text: toml::to_string(&file)?, leftovers: file.leftovers, _copied: copied }))
     }
 }
 
@@ -95,6 +111,8 @@ struct File {
     tls_dir: Option<PathBuf>,
     nodes: Vec<NodeEntry>,
     commands: BTreeMap<&'static str, Vec<String>>,
+    #[serde(skip)]
+    leftovers: Vec<Leftover>,
 }
 
 #[derive(Debug, Serialize)]

@@ -130,7 +130,7 @@ pub struct Healed {
 ///
 /// Busy resources are retried, and only `confirmed` commands are run. If the tool was killed
 /// mid-run, the heal finishes only after nothing new has appeared for `quiet`. Pass
-/// [`limits::ORPHAN_WAIT`], unless the tool itself is the caller.
+/// [`limits::ORPHAN_WAIT`], unless the tool itself is the caller and has run no command.
 ///
 /// # Errors
 /// The journal exists but cannot be read, or the machine cannot be scanned.

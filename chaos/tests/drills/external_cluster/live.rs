@@ -68,7 +68,10 @@ impl LiveCluster {
     }
 
     fn drill(&self, scenario: &str, name: &str) -> (PathBuf, Output) {
-        (self.0.root.join(name), self.0.run_scenario(scenario, name).args(["--confirm", "found", "--allow-majority-loss"]).output().unwrap())
+        (
+            self.0.root.join(name),
+            self.0.run_scenario(scenario, name).args(["--confirm", "found", "--allow-majority-loss"]).output().unwrap(),
+        )
     }
 
     fn drill_safely(&self, scenario: &str, name: &str) -> PathBuf {
@@ -191,6 +194,7 @@ fn cluster_without_drill_ledgers_is_refused_before_any_write() {
         "feature level 0, but a live drill needs 1: run `stampede upgrade finalize`",
     );
     assert_refused(drill(&with_secrets, "used"), "series EM1 of the scenario already exists");
+    assert_has_none_of(&[&"5a".repeat(32)], &found.root.join("used"));
 }
 
 /// Drills a cluster with real orders, whose nodes have the bug. One of `ids` must be violated.

@@ -50,7 +50,8 @@ impl Prometheus {
                 Some((key, _)) if ["for", "interval", "keep_firing_for"].contains(&key.trim()) => format!("{key}: 2s\n"),
                 _ => format!("{line}\n"),
             };
-            fs::write(folder.path().join(name), fs::read_to_string(shipped).unwrap().lines().map(shorten).collect::<String>()).unwrap();
+            fs::write(folder.path().join(name), fs::read_to_string(shipped).unwrap().lines().map(shorten).collect::<String>())
+                .unwrap();
         }
         let config = format!(
             "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml, alerts.yml]\n\
