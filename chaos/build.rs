@@ -1,4 +1,5 @@
-//! Generates the drill's own client from the published protocol files; nothing of the stampede library is linked.
+//! Generates the drill's own client from the published protocol files; nothing of the stampede
+//! library is linked.
 
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.

@@ -28,8 +28,9 @@ pub const CAPACITY_PROBE_WARM_UP: Duration = Duration::from_secs(2);
 /// Concurrent buyers of the capacity probe before a surge. At 2,000 orders a second each order
 /// takes half a second. Many more would overload the cluster and measure too low a capacity.
 pub const SURGE_PROBE_BUYERS: u32 = 1_000;
-/// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and few enough that a
-/// cluster at 300 orders a second still answers each call within a typical deadline.
+/// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and
+/// few enough that a cluster at 300 orders a second still answers each call within a typical
+/// deadline.
 pub const CAPACITY_PROBE_BUYERS: u32 = 200;
 /// Set by the protocol.
 pub const STAMPS_PER_ORDER_MAX: u32 = 10_000;
@@ -78,7 +79,8 @@ pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
 /// Interval at which the refund clerk lists the refunds due.
 pub const REFUND_INTERVAL: Duration = Duration::from_millis(500);
-/// The fees that the provider adds. Without Midtrans' status API, a node accepts none above the last.
+/// The fees that the provider adds. Without Midtrans' status API, a node accepts none above the
+/// last.
 pub const FEES_IDR: [i64; 3] = [1_500, 4_440, FEE_IDR_MAX];
 pub const FEE_IDR_MAX: i64 = 7_500;
 /// Time for one run of `stampede reconcile`, which lists every payment.
@@ -342,6 +344,6 @@ pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
 pub const MONITORING_BYTES_MAX: usize = 64 << 20;
 /// How often Prometheus is asked for its alerts.
 pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Without a response for longer, an alert may have come and gone. It is the usual interval at which
-/// rules are evaluated.
+/// Without a response for longer, an alert may have come and gone. It is the usual interval at
+/// which rules are evaluated.
 pub const PROMETHEUS_SILENCE_MAX: Duration = Duration::from_secs(15);

@@ -1,8 +1,9 @@
 //! Drill ledgers: the test mode of a live cluster.
 //!
-//! Each drill has a ledger of its own, with its own series, orders, payments, policy and totals. Its
-//! commands go through the same log and rules as real ones, but neither ledger can see the other.
-//! Only the clock is shared. A drill ledger exists from its first record on, and is never removed.
+//! Each drill has a ledger of its own, with its own series, orders, payments, policy and totals.
+//! Its commands go through the same log and rules as real ones, but neither ledger can see the
+//! other. Only the clock is shared. A drill ledger exists from its first record on, and is never
+//! removed.
 
 use std::fmt;
 use std::num::NonZero;

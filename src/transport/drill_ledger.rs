@@ -1,7 +1,7 @@
 //! Routing of calls to a drill's ledger. `proto/stampede/admin/v1/drill_ledger.proto` describes it.
 //!
-//! Such a call is served by its own instance of the service, whose handler reaches only that ledger.
-//! So no method can forget which ledger it is for.
+//! Such a call is served by its own instance of the service, whose handler reaches only that
+//! ledger. So no method can forget which ledger it is for.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -23,7 +23,8 @@ pub(crate) fn of<B>(request: &Request<B>) -> Option<DrillId> {
     request.extensions().get().copied()
 }
 
-/// Returns today's and yesterday's secret of a drill's webhook routes. They reveal nothing of `key`.
+/// Returns today's and yesterday's secret of a drill's webhook routes. They reveal nothing of
+/// `key`.
 pub(crate) fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
     let (secret, today) = (key.derive("stampede 2026-12-29 webhook secrets of drills v1"), clock::unix_ms() / DAY_MS);
     [today, today.saturating_sub(1)]

@@ -63,6 +63,7 @@ impl Id {
             Command::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
             Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
             Command::ExpireOrders { .. }
+            | Command::Drill(_)
             | Command::RecordRestore { .. }
             | Command::SkipSerials { .. }
             | Command::RotateSerialKey { .. } => None,
@@ -443,7 +444,7 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         | Command::RecordRestore { .. }
         | Command::SkipSerials { .. }
         | Command::RotateSerialKey { .. } => Ok(true),
-        Command::Attributed(_) => unreachable!("the simulation's clients are anonymous"),
+        Command::Attributed(_) | Command::Drill(_) => unreachable!("the simulation's clients are anonymous and real"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }

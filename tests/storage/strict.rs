@@ -155,7 +155,7 @@ fn refusal<M: Message, T>(
 }
 
 fn command(kind: Kind) -> Result<stampede::domain::Command, StorageError> {
-    codec::command_from_proto(&proto::Command { caller: None, command: Some(kind) })
+    codec::command_from_proto(&proto::Command { caller: None, drill_id: 0, command: Some(kind) })
 }
 
 fn in_open_series(change: fn(&mut proto::OpenSeries)) -> Option<String> {
@@ -175,7 +175,11 @@ fn in_expire_orders(limit: u32) -> Option<String> {
 }
 
 fn in_batch(commands: usize) -> Option<String> {
-    let cancel = proto::Command { caller: None, command: Some(Kind::CancelOrder(proto::CancelOrder { order_id: order_id() })) };
+    let cancel = proto::Command {
+        caller: None,
+        drill_id: 0,
+        command: Some(Kind::CancelOrder(proto::CancelOrder { order_id: order_id() })),
+    };
     let batch = proto::CommandBatch { proposed_at_ms: 1, commands: vec![cancel; commands], cluster: None };
     refusal(batch, |_| {}, |message| CommandBatch::decode(message.encode_to_vec().into()))
 }
@@ -237,8 +241,11 @@ fn in_audit(change: impl FnOnce(&mut proto::AuditRecord)) -> Option<String> {
         replayed: false,
         outcome: Some(proto::reply::Outcome::OrdersExpired(proto::OrdersExpired { count: 1 })),
     };
-    let expire =
-        proto::Command { caller: None, command: Some(proto::command::Command::ExpireOrders(proto::ExpireOrders { limit: 9 })) };
+    let expire = proto::Command {
+        caller: None,
+        drill_id: 0,
+        command: Some(proto::command::Command::ExpireOrders(proto::ExpireOrders { limit: 9 })),
+    };
     let batch = proto::CommandBatch { proposed_at_ms: 4, commands: vec![expire], cluster: None }.encode_to_vec();
     let expired = vec![proto::Expired { offset: 0, order_ids: vec![vec![7; 16].into()] }];
     let record = proto::AuditRecord {

@@ -91,8 +91,8 @@ pub(crate) fn entry(index: u64, proposed_at_ms: u64, commands: Vec<Command>) -> 
     CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
 }
 
-/// Blank, series, then a mix in which ids collide, stock runs out, orders expire, are voided and stamped, refunds are settled, the
-/// policy changes and clocks go back.
+/// Blank, series, then a mix in which ids collide, stock runs out, orders expire, are voided and
+/// stamped, refunds are settled, the policy changes and clocks go back.
 pub(crate) fn entries(seed: u64, count: u64) -> Vec<CommittedEntry> {
     let mut dice = Dice::new(seed);
     let mut now = 1_000_000;

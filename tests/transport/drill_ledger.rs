@@ -46,7 +46,7 @@ async fn start() -> TestNode {
 
 async fn first_code(node: &mut TestNode, drill: &str) -> String {
     let request = GetOrderRequest { order_id: ORDER.into(), ..GetOrderRequest::default() };
-    node.client.get_order(of(drill, request)).await.unwrap().into_inner().order.unwrap().codes.remove(0)
+    node.client.get_order(of(drill, request)).await.unwrap().into_inner().order.unwrap().serials.unwrap().codes.remove(0)
 }
 
 async fn verify(node: &mut TestNode, drill: &str, code: &str) -> SerialStatus {

@@ -7,7 +7,8 @@
 /// Defines [`Invariant`] from rows of `Variant, id, title, description;`.
 macro_rules! invariants {
     ($($variant:ident, $id:literal, $title:literal, $description:literal;)+) => {
-        /// A property that every run is checked for. Variants are ordered by the number in their id.
+        /// A property that every run is checked for. Variants are ordered by the number in their
+        /// id.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Invariant {
             $(#[doc = concat!($id, ": ", $title, ".")] $variant,)+

@@ -57,7 +57,7 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     let loaded = if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
     let (mut scenario, text) = loaded.map_err(NotStarted::usage)?;
     summary.scenario.clone_from(&scenario.name);
-    let (tool, seed) = (std::env::current_exe().map_err(anyhow::Error::from)?, arguments.seed.unwrap_or_else(new_seed));
+    let (tool, seed) = (std::env::current_exe()?, arguments.seed.unwrap_or_else(new_seed));
     let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
     if let Some(left) = discovered.iter().flat_map(|found| &found.leftovers).next() {
         let reason =
@@ -89,7 +89,7 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     let (folder, judgement) = drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
     summary.findings = judgement.violated.len();
     if judgement.exit == Exit::Held && !arguments.keep_data {
-        remove_data(&folder).map_err(anyhow::Error::from)?;
+        remove_data(&folder)?;
     }
     judgement.print();
     // There is no `run.json` if the run was stopped before it began.

@@ -204,6 +204,6 @@ mod tests {
         let script = format!("sleep 600 & echo $! > {}", pid.display());
         runner.run(&line(&["sh", "-c", &script])).await.unwrap();
         let left = std::fs::read_to_string(&pid).unwrap().trim().parse().unwrap();
-        nix::sys::signal::kill(nix::unistd::Pid::from_raw(left), nix::sys::signal::Signal::SIGKILL).unwrap();
+        nix::sys::signal::kill(Pid::from_raw(left), Signal::SIGKILL).unwrap();
     }
 }

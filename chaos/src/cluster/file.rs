@@ -164,8 +164,8 @@ impl ClusterFile {
         of_nodes.chain(self.cuts.values()).map(|(_, recall)| recall.command.clone()).collect()
     }
 
-    /// Gives a scenario for three nodes the size of a larger cluster, if each of its faults hits one
-    /// node or all. Any other scenario is returned unchanged.
+    /// Gives a scenario for three nodes the size of a larger cluster, if each of its faults hits
+    /// one node or all. Any other scenario is returned unchanged.
     #[must_use]
     pub fn resized(&self, mut scenario: Scenario) -> Scenario {
         let suits_any_size = |kind: FaultKind| {

@@ -305,7 +305,8 @@ impl Cluster {
     /// clocks. Every node responds when this returns.
     ///
     /// # Errors
-    /// [`NodeUnavailable`] if a node does not come up. Any other error means that the tool itself failed.
+    /// [`NodeUnavailable`] if a node does not come up. Any other error means that the tool itself
+    /// failed.
     pub async fn heal(&self) -> anyhow::Result<()> {
         if let Some(network) = &self.network {
             network.heal()?;

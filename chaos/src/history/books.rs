@@ -25,7 +25,8 @@ pub enum ProviderStep {
         nth: u32,
         op: OpId,
     },
-    /// `accepted`: the provider counts it as delivered (2xx) and will not repeat it for want of an answer.
+    /// `accepted`: the provider counts it as delivered (2xx) and will not repeat it for want of an
+    /// answer.
     NoticeAnswered {
         nth: u32,
         op: OpId,

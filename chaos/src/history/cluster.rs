@@ -13,7 +13,8 @@ pub enum FaultStage {
     Healed,
 }
 
-/// One step of one fault at one node. A fault that hits several nodes has a record for each, under one number.
+/// One step of one fault at one node. A fault that hits several nodes has a record for each, under
+/// one number.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FaultEvent {
     pub at_ns: u64,
@@ -114,8 +115,9 @@ pub struct StatusSample {
 }
 
 impl StatusSample {
-    /// The id under which the node is a member of the cluster, by which votes and leaders are named. A node that lost its disk comes
-    /// back under another one; before that it is the node's own number.
+    /// The id under which the node is a member of the cluster, by which votes and leaders are
+    /// named. A node that lost its disk comes back under another one; before that it is the node's
+    /// own number.
     #[must_use]
     pub fn member(&self) -> u64 {
         if self.member == Appended::default() { self.node.into() } else { self.member.0 }

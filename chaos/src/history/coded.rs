@@ -6,7 +6,8 @@ use smallvec::SmallVec;
 
 use super::record::Text;
 
-/// Values for which a list makes room before they are there: a damaged count must run out of bytes, not of memory.
+/// Values for which a list makes room before they are there: a damaged count must run out of bytes,
+/// not of memory.
 const PREALLOCATED_MAX: usize = 64;
 
 /// The value is damaged, or of a newer format: what was expected there.

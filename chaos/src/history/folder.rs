@@ -76,8 +76,8 @@ impl RunFolder {
         self.root.join("history.bin")
     }
 
-    /// Length-delimited `ExportLogResponse`: the log from its beginning, or from that of a live drill.
-    /// Overlaps are fine, holes are not.
+    /// Length-delimited `ExportLogResponse`: the log from its beginning, or from that of a live
+    /// drill. Overlaps are fine, holes are not.
     #[must_use]
     pub fn log(&self) -> PathBuf {
         self.root.join("log.bin")
@@ -153,14 +153,16 @@ pub struct RunFacts {
     /// Faults that must have landed for the run to mean anything.
     #[serde(default)]
     pub required_faults: Vec<RequiredFault>,
-    /// Names of the failures of 2024 whose situation the run must have been in. Empty: an older tool did not say.
+    /// Names of the failures of 2024 whose situation the run must have been in. Empty: an older
+    /// tool did not say.
     #[serde(default)]
     pub provoked: Vec<String>,
     /// Shed calls that carried payments, by node, from the metric of its last process. Empty if
     /// they were not collected.
     #[serde(default)]
     pub payments_shed: BTreeMap<u16, u64>,
-    /// What went wrong beside the plan, such as a node that ended by itself: such a run cannot be held.
+    /// What went wrong beside the plan, such as a node that ended by itself: such a run cannot be
+    /// held.
     #[serde(default)]
     pub problems: Vec<String>,
     /// By the wall clock, milliseconds since 1970; 0: an older tool did not say.
@@ -169,13 +171,15 @@ pub struct RunFacts {
     /// The tool's exit code. Absent while it runs, and permanently if it was killed or failed.
     #[serde(default)]
     pub exit: Option<u8>,
-    /// The guard that stopped a run whose nodes had broken V19 by how they ended: nothing else of it is judged.
+    /// The guard that stopped a run whose nodes had broken V19 by how they ended: nothing else of
+    /// it is judged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<String>,
     /// Prints this run again.
     #[serde(default)]
     pub command: String,
-    /// Of the tool and of the nodes' program, by name: version, revision, and what else a build says of itself.
+    /// Of the tool and of the nodes' program, by name: version, revision, and what else a build
+    /// says of itself.
     #[serde(default)]
     pub versions: BTreeMap<String, String>,
     /// Absent if the scenario fixed its rate.
@@ -327,10 +331,12 @@ pub struct RequiredFault {
     /// As in [`super::FaultEvent::kind`]; or the condition, if there are `rounds`.
     pub kind: String,
     pub at_least: u32,
-    /// The role that the target must have had when the fault fired ([`super::NodeRole::name`]); empty: any.
+    /// The role that the target must have had when the fault fired ([`super::NodeRole::name`]);
+    /// empty: any.
     #[serde(default)]
     pub role: String,
-    /// Each time that the condition may become true: the numbers of its faults, which must all have landed for it to count.
+    /// Each time that the condition may become true: the numbers of its faults, which must all have
+    /// landed for it to count.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rounds: Vec<Vec<u32>>,
 }

@@ -28,7 +28,8 @@ pub enum HistoryError {
     Damaged { record: u64, at_byte: u64, what: &'static str },
 }
 
-/// An iterator over the records. After an error there are no more: what follows damage cannot be told from noise.
+/// An iterator over the records. After an error there are no more: what follows damage cannot be
+/// told from noise.
 #[derive(Debug)]
 pub struct HistoryReader<R = File> {
     input: R,
@@ -77,8 +78,9 @@ impl<R: Read> HistoryReader<R> {
         Ok(Some(record))
     }
 
-    /// Skips to the next call that records a payment; quicker than to read all records for it. Only its own checksum is
-    /// looked at: it may be one behind damage, which the iterator does not get to.
+    /// Skips to the next call that records a payment; quicker than to read all records for it. Only
+    /// its own checksum is looked at: it may be one behind damage, which the iterator does not get
+    /// to.
     ///
     /// # Errors
     /// As of the iterator.
@@ -95,7 +97,8 @@ impl<R: Read> HistoryReader<R> {
         Ok(None)
     }
 
-    /// Has the next record whole in the buffer, and returns the checksum that its body must have; `None` at the end.
+    /// Has the next record whole in the buffer, and returns the checksum that its body must have;
+    /// `None` at the end.
     #[inline]
     fn read_body(&mut self) -> Result<Option<u32>, HistoryError> {
         let unread = self.fill(FRAME_BYTES)?;
@@ -162,7 +165,8 @@ impl<R: Read> Iterator for HistoryReader<R> {
     }
 }
 
-/// Fills `buffer` as far as the input reaches; the number of bytes tells a clean end from a torn one.
+/// Fills `buffer` as far as the input reaches; the number of bytes tells a clean end from a torn
+/// one.
 fn read_up_to(input: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;
     while filled < buffer.len() {

@@ -78,7 +78,8 @@ pub enum Record {
     RealTotals(Box<RealTotals>),
 }
 
-/// How long the machine itself took to write and sync a little to the disk under the run's folder, which no fault touches.
+/// How long the machine itself took to write and sync a little to the disk under the run's folder,
+/// which no fault touches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MachineSync {
     /// When it began.
@@ -263,7 +264,8 @@ impl Request {
         if let Self::PlaceOrder { order, .. } = self { Some(*order) } else { None }
     }
 
-    /// Reads are, unless they ask for less by name; of a list the first page is, the others are of its index. (Writes always.)
+    /// Reads are, unless they ask for less by name; of a list the first page is, the others are of
+    /// its index. (Writes always.)
     #[must_use]
     pub const fn is_linearizable(&self) -> bool {
         match self {
@@ -289,7 +291,8 @@ pub struct Return {
 pub enum Outcome {
     /// A write was answered with success.
     Written(Written),
-    /// A read was answered. `ORDER_UNKNOWN` and `PAYMENT_UNKNOWN` answers of reads are [`ReadAnswer::Absent`], not refusals.
+    /// A read was answered. `ORDER_UNKNOWN` and `PAYMENT_UNKNOWN` answers of reads are
+    /// [`ReadAnswer::Absent`], not refusals.
     Read(Read),
     /// `effect: none`: it had no effect and never will.
     Refused { reason: Text, field: Text, place: Option<Place>, term: u64 },
@@ -357,8 +360,8 @@ impl WriteAnswer {
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Read {
-    /// The log index that the answer is good for; absent if the answer did not say (a forged serial, or a server that
-    /// forgot to: the checker tells these apart).
+    /// The log index that the answer is good for; absent if the answer did not say (a forged
+    /// serial, or a server that forgot to: the checker tells these apart).
     pub read_index: Option<u64>,
     pub ledger_time_ms: i64,
     pub answer: ReadAnswer,

@@ -159,7 +159,8 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// With room for so many orders and payments. (Room that is not used takes no memory; growing would take it twice.)
+    /// With room for so many orders and payments. (Room that is not used takes no memory; growing
+    /// would take it twice.)
     #[must_use]
     pub fn with_room(orders: usize, payments: usize) -> Self {
         let room = Default::default;
@@ -170,14 +171,16 @@ impl Ledger {
         }
     }
 
-    /// So many rows of `orders`, from the first, have all whose id is `id` or less. (Ids are nearly in the order of time.)
+    /// So many rows of `orders`, from the first, have all whose id is `id` or less. (Ids are nearly
+    /// in the order of time.)
     #[must_use]
     pub fn rows_up_to(&self, id: OrderId) -> usize {
         let blocks = self.least_ids.iter().rposition(|least| *least <= id).map_or(0, |last| last + 1);
         (blocks * BLOCK_ORDERS).min(self.orders.len())
     }
 
-    /// With each entry, also with one that has no command of the ledger: of a join token, or of a new member's id.
+    /// With each entry, also with one that has no command of the ledger: of a join token, or of a
+    /// new member's id.
     pub fn take_time(&mut self, proposed_at_ms: i64) {
         self.now_ms = self.now_ms.max(proposed_at_ms);
     }

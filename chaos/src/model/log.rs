@@ -88,7 +88,8 @@ impl Log {
     /// The commands go to the file `commands`.
     ///
     /// # Errors
-    /// The exported file is missing, torn, or holds what cannot be a command; or the other one cannot be written.
+    /// The exported file is missing, torn, or holds what cannot be a command; or the other one
+    /// cannot be written.
     pub fn read(exported: &Path, commands: PathBuf) -> io::Result<Self> {
         Self::read_since(None, exported, commands)
     }

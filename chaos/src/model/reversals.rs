@@ -54,7 +54,8 @@ impl Ledger {
         }
         let of_kind = payment.reversals.iter().filter(|earlier| earlier.effect.kind == kind);
         let of_kind_idr: i64 = of_kind.map(|earlier| earlier.effect.amount_idr).sum();
-        // A bank can take back money that was already refunded, so a first chargeback repeats nothing.
+        // A bank can take back money that was already refunded, so a first chargeback repeats
+        // nothing.
         let is_first_chargeback = kind == ReversalKind::Chargeback && of_kind_idr == 0;
         let reached = payment.running_totals().find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
         if let Some((there, _)) = reached.filter(|_| !is_first_chargeback) {

@@ -47,7 +47,8 @@ pub struct Traffic {
     /// `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times_served: Option<u32>,
-    /// Scales the load to the machine: the mean rate is this share of the capacity that is measured before the warm-up.
+    /// Scales the load to the machine: the mean rate is this share of the capacity that is measured
+    /// before the warm-up.
     /// `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity_share: Option<Share>,

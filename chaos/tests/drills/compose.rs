@@ -1,4 +1,5 @@
-//! Live drills of `cluster-config/compose.yml`, found with `--target compose`, while a customer buys.
+//! Live drills of `cluster-config/compose.yml`, found with `--target compose`, while a customer
+//! buys.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -55,7 +56,8 @@ impl Project {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config")
     }
 
-    /// Starts the shipped file, with other ports on this machine because the usual ones may be taken.
+    /// Starts the shipped file, with other ports on this machine because the usual ones may be
+    /// taken.
     fn start(compose: Vec<&'static str>) -> Self {
         // Below the ephemeral range, so that they stay free while a container is down.
         let free = (9_100..10_000).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok());

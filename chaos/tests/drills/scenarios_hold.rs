@@ -232,8 +232,9 @@ fn out_of_memory_kill_loses_nothing() {
 #[test]
 fn one_way_isolated_leader_is_replaced_before_the_heal() {
     let _machine = shared();
-    // A deaf leader still sends heartbeats. It pauses them for 1.6 s in every 3.2 s, just long enough
-    // for one election, so a split vote or a late timer costs a whole cycle. The cut lasts for seven.
+    // A deaf leader still sends heartbeats. It pauses them for 1.6 s in every 3.2 s, just long
+    // enough for one election, so a split vote or a late timer costs a whole cycle. The cut lasts
+    // for seven.
     let faults = r#"
         [faults]
         at = [

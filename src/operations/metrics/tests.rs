@@ -119,7 +119,8 @@ fn state_is_one_hot_and_times_are_in_seconds() {
     assert!(page.ends_with("# EOF\n"));
 }
 
-/// Gauges that a node has from its start on without having done anything: who it is, how it stands, and the machine's own.
+/// Gauges that a node has from its start on without having done anything: who it is, how it stands,
+/// and the machine's own.
 const NOT_ZERO: [&str; 16] = [
     "stampede_build_info",
     "stampede_node_info",

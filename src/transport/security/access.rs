@@ -63,8 +63,8 @@ impl Access {
         Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, is_behind: Box::new(is_behind), denials })))
     }
 
-    /// Checks a call, and attaches its caller's [`Rights`] and its drill. The result ends its response if the
-    /// credentials are revoked.
+    /// Checks a call, and attaches its caller's [`Rights`] and its drill. The result ends its
+    /// response if the credentials are revoked.
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.

@@ -1,12 +1,12 @@
 //! Samples of what only feature level 1 stores: the level, restores, key rotations, callers,
-//! keys, fees, reversals and corrections.
+//! keys, fees, reversals, corrections and drill ledgers.
 
 use stampede::domain::caller::{Caller, Credential, Role, ShortText};
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
-    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails, Place,
-    Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
+    Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails,
+    Place, Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
 };
 use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
@@ -32,7 +32,27 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let (ledger, record) = undone();
     all.push(("audit of reversals and corrections", codec::encode_audit_record(&record)));
     all.extend(ledger.into_changes().iter().map(|change| ("record after them", EncodedRecord::of(change).value)));
+    all.push(("audit of a drill", codec::encode_audit_record(&of_drill())));
+    let in_drill = Change::Series(series()).in_drill(DrillId::new(7).unwrap());
+    all.push(("key of a drill's series", EncodedRecord::of(&in_drill).key));
     all
+}
+
+fn of_drill() -> AuditRecord {
+    let caller = Caller::new(Role::Drill, "weekly", Credential::Certificate).unwrap();
+    let command = open_series(0).in_drill(DrillId::new(7)).given_by(caller);
+    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone()]);
+    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::SeriesOpened };
+    audit_record(AuditBody::Commands {
+        batch,
+        commands: vec![AuditedCommand { command, reply, expired: Vec::new() }],
+        cluster: None,
+    })
+}
+
+#[test]
+fn command_of_a_drill_round_trips() {
+    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&of_drill())).unwrap(), of_drill());
 }
 
 /// A ledger with every field of fees, reversals and corrections, and the commands that made it.

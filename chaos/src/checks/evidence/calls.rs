@@ -97,7 +97,8 @@ impl<'a> Calls<'a> {
         }
     }
 
-    /// That a notice was sent, the note of its answer says as well: only one of the two goes to the lots.
+    /// That a notice was sent, the note of its answer says as well: only one of the two goes to the
+    /// lots.
     fn take_booking(&mut self, event: ProviderEvent) {
         let for_the_lots = match event.step {
             ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
@@ -270,8 +271,8 @@ impl<'a> Calls<'a> {
     }
 }
 
-/// Calls of batches whose answers have no room left for their codes: the codes of a batch's commands are printed in their order,
-/// all of an issue or none.
+/// Calls of batches whose answers have no room left for their codes: the codes of a batch's
+/// commands are printed in their order, all of an issue or none.
 fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set<u32> {
     batched.sort_unstable();
     let mut beyond = crate::util::hash::Set::default();

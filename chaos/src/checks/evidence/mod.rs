@@ -50,7 +50,8 @@ pub struct Evidence {
     /// Calls that place an order, and that record a payment.
     pub placings: usize,
     pub payments: usize,
-    /// When the first write that was made to show that the cluster takes writes again was acknowledged.
+    /// When the first write that was made to show that the cluster takes writes again was
+    /// acknowledged.
     pub fresh_write_ns: Option<u64>,
     /// Of each call, in their order. (Empty until the lots are read.)
     pub moments: Vec<CallSummary>,
@@ -74,7 +75,8 @@ pub struct Evidence {
     pub scans: BTreeMap<u16, Scan>,
     /// What is missing or damaged.
     pub gaps: Vec<String>,
-    /// The history is the beginning of one: it has no end mark, or a damaged record that hides what follows.
+    /// The history is the beginning of one: it has no end mark, or a damaged record that hides what
+    /// follows.
     pub history_is_cut: bool,
     /// An answer has no call: calls are missing, and nobody knows which others.
     pub lacks_calls: bool,
@@ -136,7 +138,8 @@ impl Evidence {
         Ok((evidence, parts))
     }
 
-    /// First the [`ShardKeys`], while another thread reads the log; then the calls, into their lots.
+    /// First the [`ShardKeys`], while another thread reads the log; then the calls, into their
+    /// lots.
     fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch, log: &Path, until_ns: u64) -> io::Result<Parts> {
         let lots = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
@@ -154,7 +157,8 @@ impl Evidence {
         Ok(Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
     }
 
-    /// One node for each different content: what holds for its records holds for those of the others.
+    /// One node for each different content: what holds for its records holds for those of the
+    /// others.
     pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
         self.scans.iter().filter(|(node, scan)| scan.kept_as == **node).map(|(node, scan)| (*node, scan))
     }

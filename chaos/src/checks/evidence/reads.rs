@@ -35,7 +35,8 @@ pub struct IndexBuckets {
 }
 
 impl IndexBuckets {
-    /// For reads up to the log's `last_index`, the same part of the log on each shelf: one at a time is in memory.
+    /// For reads up to the log's `last_index`, the same part of the log on each shelf: one at a
+    /// time is in memory.
     ///
     /// # Errors
     /// The file cannot be made.

@@ -132,11 +132,13 @@ pub struct Common {
     pub policies: Vec<PolicySeen>,
 }
 
-/// Reads the records of each scan once, when the model is at its index: they stand nearly in the model's own order.
+/// Reads the records of each scan once, when the model is at its index: they stand nearly in the
+/// model's own order.
 pub struct ScanSorter {
     folder: RunFolder,
     lots: Sorter<(u16, Scanned)>,
-    /// By node. Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
+    /// By node. Of a scan that cannot be read to its end, what was sorted already belongs to no
+    /// scan.
     read: BTreeMap<u16, io::Result<Common>>,
 }
 
@@ -145,7 +147,8 @@ impl ScanSorter {
         Self { folder: folder.clone(), lots, read: BTreeMap::new() }
     }
 
-    /// Shows a node's records to `look` in flight into the lots, some at a time. `None`: the scan cannot be read to its end.
+    /// Shows a node's records to `look` in flight into the lots, some at a time. `None`: the scan
+    /// cannot be read to its end.
     pub fn sort(&mut self, node: u16, links: &ShardKeys, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
         let read = self.read.entry(node).or_insert_with(|| {
             read_records(&self.folder.scan(node), |records| {

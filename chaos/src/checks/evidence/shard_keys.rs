@@ -11,14 +11,15 @@ use rustc_hash::FxBuildHasher;
 use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
 use crate::util::hash::{Map, Set};
 
-/// Look-ups that are made together. The table is in no cache, and a processor waits for the memory of many at once only in a short loop.
+/// Look-ups that are made together. The table is in no cache, and a processor waits for the memory
+/// of many at once only in a short loop.
 pub(super) const AT_ONCE: usize = 256;
 
 #[derive(Debug, Default)]
 pub struct ShardKeys {
     lots: usize,
-    /// By the hash of a payment's name, that of the order that it was sent for. (Two names of one hash are taken for one payment
-    /// of two orders: nothing is lost but some balance.)
+    /// By the hash of a payment's name, that of the order that it was sent for. (Two names of one
+    /// hash are taken for one payment of two orders: nothing is lost but some balance.)
     orders: Map<u64, u64>,
     /// Orders that share a payment with another.
     entangled: Set<u64>,
@@ -65,7 +66,8 @@ impl ShardKeys {
         }
     }
 
-    /// As [`Self::of_request`], of one that is in the history: these made the links, so that its payment need not be looked up.
+    /// As [`Self::of_request`], of one that is in the history: these made the links, so that its
+    /// payment need not be looked up.
     #[must_use]
     pub fn of_call(&self, request: &Request) -> Option<usize> {
         if let Request::RecordPayment { order, .. } = request { Some(self.of_order(*order)) } else { self.of_request(request) }

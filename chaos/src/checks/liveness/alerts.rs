@@ -78,7 +78,8 @@ impl AlertHistory {
         if is_blind {
             finding.unmeasured(format!("Prometheus did not respond for {}", duration(self.longest_gap_ms)));
         }
-        // The injection of a fault that hits several nodes takes a moment, but a scrape takes longer.
+        // The injection of a fault that hits several nodes takes a moment, but a scrape takes
+        // longer.
         let first_fault = faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
         for name in fire {
             match (self.spans_of(name).next(), self.spans_of(name).last()) {

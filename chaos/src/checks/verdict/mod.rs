@@ -118,7 +118,8 @@ pub struct Verdict {
     pub schema: u32,
     /// Safety and objectives together.
     pub verdict: Ruling,
-    /// Nothing was lost, duplicated or wrong, and service came back. Absent in verdicts of older tools.
+    /// Nothing was lost, duplicated or wrong, and service came back. Absent in verdicts of older
+    /// tools.
     #[serde(default)]
     pub safety: Option<Ruling>,
     /// Recovery time, latency and goodput. Absent in verdicts of older tools.

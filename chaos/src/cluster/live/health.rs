@@ -58,8 +58,8 @@ impl Health {
         obstacle(&self.statuses, DRILL_IDS.start).filter(|_| !self.has_serial_key)
     }
 
-    /// Whether the file has the cluster's serial key, and the run either finds nothing sold or needs
-    /// an empty real ledger. Such a cluster has no customers to protect.
+    /// Whether the file has the cluster's serial key, and the run either finds nothing sold or
+    /// needs an empty real ledger. Such a cluster has no customers to protect.
     #[must_use]
     pub fn is_test_cluster(&self) -> bool {
         let is_unused = |totals: Totals| Totals { ledger_time_ms: 0, ..totals } == Totals::default();

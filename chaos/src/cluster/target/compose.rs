@@ -1,8 +1,8 @@
 //! Discovery of a Compose project's nodes: its containers that have `STAMPEDE_NODE__ID`.
 //!
 //! A link is cut with a blackhole route in the sender's network namespace. The nodes' image has no
-//! tools, so a short-lived container of that image runs this machine's `ip`, mounted read-only. That
-//! needs no registry, and no rights beyond Docker's.
+//! tools, so a short-lived container of that image runs this machine's `ip`, mounted read-only.
+//! That needs no registry, and no rights beyond Docker's.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,7 +21,8 @@ const IP_PROGRAMS: [&str; 4] = ["/usr/sbin/ip", "/usr/bin/ip", "/sbin/ip", "/bin
 /// The folders that `ip` and its libraries may be in.
 const SYSTEM_FOLDERS: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
 
-/// The scripts get the sender, the receiver, the route's metric, and then the command that runs `ip`.
+/// The scripts get the sender, the receiver, the route's metric, and then the command that runs
+/// `ip`.
 const PRELUDE: &str = r#"from=$1 to=$2 metric=$3; shift 3
 runs=$(docker inspect -f '{{.State.Running}}' "$from"); [ "$runs" = true ] || exit 0
 "#;

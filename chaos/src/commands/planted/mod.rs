@@ -184,7 +184,8 @@ pub struct Options {
     pub table: Option<PathBuf>,
 }
 
-/// Prints a line for each; `Held` only if every bug was found and every clean run held, `Interrupted` on Ctrl-C.
+/// Prints a line for each; `Held` only if every bug was found and every clean run held,
+/// `Interrupted` on Ctrl-C.
 ///
 /// # Errors
 /// A build is missing, or the tool itself failed.

@@ -1,5 +1,5 @@
-//! Dialer that connects the tool to a node: through a socket in a local node's network namespace, or
-//! by the name of an external node.
+//! Dialer that connects the tool to a node: through a socket in a local node's network namespace,
+//! or by the name of an external node.
 
 use std::io;
 use std::net::SocketAddr;

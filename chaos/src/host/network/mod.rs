@@ -41,7 +41,7 @@ pub use dialer::Dialer;
 pub(crate) use dialer::External;
 pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
 pub use namespace::Namespace;
-pub(crate) use tls::{Configs, Connector, Identity, Renewal, Role, client_config};
+pub(crate) use tls::{Configs, Connector, Identity, Renewal, Role, client_config, crypto_provider};
 
 /// Node ids of the sender and the receiver.
 pub type Direction = (u16, u16);

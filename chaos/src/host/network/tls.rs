@@ -57,8 +57,7 @@ pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow:
         roots.add(authority?)?;
     }
     anyhow::ensure!(!roots.is_empty(), "ca.crt holds no certificate");
-    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a drill does not need")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let builder =
         ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_root_certificates(roots);
     let mut config = match folder {
@@ -156,6 +155,11 @@ impl Connector {
         let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
         matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::UnknownCA)))
     }
+}
+
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, which a drill does not need")]
+pub(crate) fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }
 
 impl Service<Uri> for Connector {

@@ -4,7 +4,8 @@ use super::*;
 
 pub(in super::super) const SERIES: SeriesCode = *b"A24";
 
-/// One series of five stamps at 10,000, whose orders wait for a second; each row is at its own log index and time.
+/// One series of five stamps at 10,000, whose orders wait for a second; each row is at its own log
+/// index and time.
 pub(in super::super) fn replayed(rows: &[(i64, LoggedCommand)]) -> (Ledger, Vec<Reply>) {
     let open = Request::OpenSeries {
         series: SERIES,

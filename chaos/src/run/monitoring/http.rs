@@ -6,6 +6,7 @@ use std::str::FromStr;
 use anyhow::{Context, ensure};
 use reqwest::{Client, RequestBuilder, Url};
 
+use crate::host::network::crypto_provider;
 use crate::limits;
 
 /// The base URL of a service. A user and password in it are sent as basic authentication, and are
@@ -44,10 +45,11 @@ impl Endpoint {
         url
     }
 
-    /// Returns a client for it. It keeps no connection, so that it can be used from several runtimes.
+    /// Returns a client for it. It keeps no connection, so that it can be used from several
+    /// runtimes.
     pub(super) fn client(&self) -> anyhow::Result<Client> {
         // An error means that it is already installed.
-        let _installed = rustls::crypto::ring::default_provider().install_default();
+        let _installed = crypto_provider().install_default();
         let builder = Client::builder().no_proxy().timeout(limits::MONITORING_DEADLINE).pool_max_idle_per_host(0);
         // An image without the system's CA certificates can still use plain HTTP.
         let builder = if self.0.scheme() == "http" { builder.tls_certs_only([]) } else { builder };

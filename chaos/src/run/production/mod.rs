@@ -49,9 +49,9 @@ impl NotStarted {
     }
 }
 
-impl From<anyhow::Error> for NotStarted {
-    fn from(error: anyhow::Error) -> Self {
-        Self { exit: Exit::ToolFailed, reason: format!("{error:#}") }
+impl<E: Into<anyhow::Error>> From<E> for NotStarted {
+    fn from(error: E) -> Self {
+        Self { exit: Exit::ToolFailed, reason: format!("{:#}", error.into()) }
     }
 }
 

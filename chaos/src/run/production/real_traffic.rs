@@ -1,7 +1,7 @@
 //! The guard `guards.real_traffic`, which stops a run when customers' calls keep failing.
 //!
-//! It reads each node's metrics, which leave out the calls of drills. A call that reaches no node is
-//! in no metric; an alert from outside the cluster can cover those.
+//! It reads each node's metrics, which leave out the calls of drills. A call that reaches no node
+//! is in no metric; an alert from outside the cluster can cover those.
 
 use std::collections::BTreeMap;
 

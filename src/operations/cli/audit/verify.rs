@@ -410,7 +410,10 @@ mod tests {
             };
             if check(input) {
                 assert!(
-                    input.lines().map(Result::unwrap).all(|line| render_line(&parse_record(&line).unwrap()).unwrap() == line)
+                    str::from_utf8(input)
+                        .unwrap()
+                        .lines()
+                        .all(|line| render_line(&parse_record(line).unwrap()).unwrap() == line)
                 );
             }
             let Ok(mut record) = crate::storage::codec::decode_audit_record(input) else { return };
