@@ -134,7 +134,8 @@ bench: build ## Measure orders/s, failover and drill figures on this machine (BE
 
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
-	STAMPEDE_PLANTED_BINARY=$(abspath $(PLANTED)) $(MAKE) test TEST="--test drills live::planted_bug -- --ignored"
+	$(CARGO) test --profile dev $(ALL),planted-bugs --no-run --test tidy
+	$(CARGO) test --profile dev $(ALL),planted-bugs --test drills live::planted
 
 kill-matrix: planted ## Find every planted bug three times, and write the table of it into docs/drills/validation.md
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table docs/drills/validation.md

@@ -148,9 +148,7 @@ impl Cluster {
 
         let mut nodes = Vec::new();
         for member in &members {
-            let directory = folder.nodes().join(format!("node-{}", member.id));
-            std::fs::create_dir_all(&directory)?;
-            let directory = directory.canonicalize()?;
+            let directory = create_node_directory(folder, member.id)?;
             let dial = |to: u16| network.as_ref()?.dial((member.id, to));
             let namespace = network.as_ref().and_then(|network| network.namespace(member.id)).cloned();
             let disk = match scenario.faults.need_disks() {
@@ -176,12 +174,13 @@ impl Cluster {
             let local = LocalProcess { binaries, files, resources: own, journal: journal.clone(), has_previous_program };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
-        let member_commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir);
         Ok(Self {
             nodes,
             network,
             links: None,
-            member_commands: Some(member_commands),
+            member_commands: Some(
+                MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir),
+            ),
             certificates,
             serial_key,
             gateways: GatewaySecrets::default(),
@@ -408,6 +407,12 @@ impl Cluster {
         });
         futures_util::future::join_all(kills).await;
     }
+}
+
+fn create_node_directory(folder: &RunFolder, node: u16) -> std::io::Result<PathBuf> {
+    let directory = folder.nodes().join(format!("node-{node}"));
+    std::fs::create_dir_all(&directory)?;
+    directory.canonicalize()
 }
 
 async fn make_network(

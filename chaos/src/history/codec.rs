@@ -275,7 +275,7 @@ mod tests {
     fn old_status_sample_uses_the_node_number_as_member_id() {
         let told = StatusSample { node: 3, member: Appended(5), ..StatusSample::default() };
         let bytes = encoded(&Record::Status(Box::new(told)));
-        let members = [&bytes[..], &bytes[..bytes.len() - 2]].map(|bytes| match decode(bytes) {
+        let members = [&bytes[..], &bytes[..bytes.len() - 3]].map(|bytes| match decode(bytes) {
             Ok(Record::Status(sample)) => sample.member(),
             other => panic!("{other:?}"),
         });

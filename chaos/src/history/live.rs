@@ -1,5 +1,5 @@
-//! What a live drill records beyond other runs: where its ledger began, the real ledger's totals,
-//! and its retries of earlier drills' requests.
+//! Records of a live drill: where its ledger began, the real ledger's totals, and its retries of
+//! earlier drills' requests.
 
 use std::io;
 use std::path::PathBuf;

@@ -32,7 +32,7 @@ use anyhow::Context;
 
 use crate::cluster::{Cluster, Nodes};
 use crate::history::folder::DRILLS;
-use crate::history::{HistoryWriter, ReconcileRun, RunClock, RunFolder};
+use crate::history::{HistoryWriter, ReconcileRun, Recorder, RunClock, RunFolder};
 use crate::host::undo;
 use crate::limits;
 use crate::scenario::Scenario;
@@ -129,14 +129,8 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("starting the tool's runtime")?;
     let ended = runtime.block_on(async {
         let listener = metrics::listen(options.metrics).await?;
-        let prepared = match &options.nodes {
-            Nodes::Started(binaries) => Cluster::prepare(&options.scenario, options.seed, binaries, &folder, &recorder).await,
-            Nodes::Found { file, tool } => tokio::select! {
-                () = interrupt.wait() => return Ok(RunEnd::Interrupted),
-                connected = Cluster::connect(file, tool, &folder, &recorder) => connected,
-            },
-        };
-        let (cluster, gauges) = (Arc::new(prepared?), Arc::new(Gauges::default()));
+        let Some(cluster) = prepare(options, &folder, &recorder, interrupt).await? else { return Ok(RunEnd::Interrupted) };
+        let (cluster, gauges) = (Arc::new(cluster), Arc::new(Gauges::default()));
         let scenario = &options.scenario;
         let watched = RunHandles {
             scenario,
@@ -188,6 +182,24 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         ended => ended,
     };
     Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
+}
+
+/// Returns `None` if a signal comes while the tool waits for external nodes.
+async fn prepare(
+    options: &Options,
+    folder: &RunFolder,
+    recorder: &Recorder,
+    interrupt: &Interrupt,
+) -> anyhow::Result<Option<Cluster>> {
+    match &options.nodes {
+        Nodes::Started(binaries) => {
+            Cluster::prepare(&options.scenario, options.seed, binaries, folder, recorder).await.map(Some)
+        }
+        Nodes::Found { file, tool } => tokio::select! {
+            () = interrupt.wait() => Ok(None),
+            connected = Cluster::connect(file, tool, folder, recorder) => connected.map(Some),
+        },
+    }
 }
 
 /// The wall-clock time, for names and ids only. Everything that is checked uses the run's clock.

@@ -66,7 +66,6 @@ pub(super) async fn run_phases(
         facts.versions.insert("stampede".to_owned(), options.nodes.version(cluster).await);
         facts.write(folder).context("writing run.json")?;
     }
-
     if let Some(live) = cluster.live() {
         progress.say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
@@ -98,22 +97,7 @@ pub(super) async fn run_phases(
         return Ok(RunEnd::Guard(reason));
     }
 
-    phases.enter("scan", Phase::Scan)?;
-    let (log, events) = collectors.stop().await?;
-    let mut applied = 0;
-    for node in cluster.nodes() {
-        collect::sample_status(node, &recorder).await?;
-        aftermath.note(collect::scan(node, folder).await);
-        // The log of a live cluster keeps growing, and must be exported as far as each scan.
-        applied = applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
-        if scenario.bounds.goodput_share.is_some() {
-            let shed = aftermath.note(collect::payments_shed(node).await).flatten();
-            facts.payments_shed.extend(shed.map(|shed| (node.id(), shed)));
-        }
-    }
-    aftermath.note(log.finish(cluster, applied).await);
-    aftermath.note(events.finish(cluster, applied).await);
-
+    phases.scan(collectors, &mut facts, &mut aftermath).await?;
     aftermath.problems.extend(cluster.started_by_others().await);
     progress.enter("stop");
     aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
@@ -275,8 +259,14 @@ impl Phases<'_> {
         // call that is absent never took effect.
         wait_out_abandoned_calls(self.market).await;
         aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
+        self.settle(aftermath).await.map(|()| None)
+    }
+
+    /// Resolves what the traffic left open, and waits for the replicas.
+    async fn settle(&self, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        let scenario = self.scenario;
         if scenario.traffic.loses_notices() {
-            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, epoch_ms, aftermath).await?;
+            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, aftermath).await?;
         }
         self.enter("ask", Phase::Ask)?;
         resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
@@ -286,7 +276,27 @@ impl Phases<'_> {
         if let Some(live) = self.cluster.live() {
             aftermath.note(revisit_earlier_runs(self.cluster, live, self.options.seed, self.folder).await);
         }
-        Ok(None)
+        Ok(())
+    }
+
+    /// Saves each replica's ledger, and the rest of the log and its events.
+    async fn scan(&self, mut collectors: Collectors, facts: &mut RunFacts, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        self.enter("scan", Phase::Scan)?;
+        let (log, events) = collectors.stop().await?;
+        let mut applied = 0;
+        for node in self.cluster.nodes() {
+            collect::sample_status(node, self.recorder).await?;
+            aftermath.note(collect::scan(node, self.folder).await);
+            // The log of a live cluster keeps growing, and must be exported as far as each scan.
+            applied = applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
+            if self.scenario.bounds.goodput_share.is_some() {
+                let shed = aftermath.note(collect::payments_shed(node).await).flatten();
+                facts.payments_shed.extend(shed.map(|shed| (node.id(), shed)));
+            }
+        }
+        aftermath.note(log.finish(self.cluster, applied).await);
+        aftermath.note(events.finish(self.cluster, applied).await);
+        Ok(())
     }
 }
 

@@ -1,7 +1,7 @@
 //! Retries of the requests of earlier live drills, whose records have long left the caches.
 //!
-//! A scheduled drill has no earlier run folders, so the cluster itself keeps the list. At its end, a
-//! run reads its first payments and their orders, and registers a fingerprint of the answers that
+//! A scheduled drill has no earlier run folders, so the cluster itself keeps the list. At its end,
+//! a run reads its first payments and their orders, and registers a fingerprint of the answers that
 //! they got. A later run reads the same records, compares the fingerprint, and sends the requests
 //! again. V27 checks the results.
 //!

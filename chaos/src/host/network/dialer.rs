@@ -1,5 +1,5 @@
-//! Dialer that connects the tool to a node: through a socket in a local node's network namespace, or
-//! by the name of an external node.
+//! Dialer that connects the tool to a node: through a socket in a local node's network namespace,
+//! or by the name of an external node.
 
 use std::io;
 use std::net::SocketAddr;
@@ -91,8 +91,8 @@ impl Dialer {
         Ok(stream)
     }
 
-    /// Resolves `host:port` anew, because a restarted pod has another address, and connects to the
-    /// first address that accepts. IPv4 comes first.
+    /// Resolves `host:port` each time, because a restarted pod has another address, and connects to
+    /// the first address that accepts. IPv4 comes first.
     pub(super) async fn dial(&self, address: &str) -> io::Result<TcpStream> {
         // As after a refusal, nothing was sent.
         let unresolved = |why: String| io::Error::new(io::ErrorKind::ConnectionRefused, format!("resolving {address}: {why}"));

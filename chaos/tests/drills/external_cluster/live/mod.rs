@@ -1,18 +1,21 @@
 //! Live drills of a cluster that holds data and serves a customer.
 
+#[cfg(feature = "planted-bugs")]
+mod planted;
+
 use std::sync::atomic::AtomicBool;
 
 use serde_json::Value;
-use stampede_chaos::checks::verdict::{Ruling, Verdict};
+use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{EarlierRun, LedgerTotals};
 
 use super::*;
 
 /// The log is purged every few seconds, and a node that was down needs a snapshot.
-const SHORT_LOG: &str = "snapshot_after_entries = 30\nentries_kept_after_snapshot = 10\n";
+const SHORT_LOG: &str = "snapshot_after_entries = 100\nentries_kept_after_snapshot = 10\n";
 const TLS: &str = "[security]\ntls_dir = \"certs/localhost\"\n";
-/// Purchases before the first drill.
-const OLD_PURCHASES: u64 = 25;
+/// Purchases before the first drill: enough for a snapshot.
+const OLD_PURCHASES: u64 = 60;
 
 /// A formed cluster with TLS, roles and real orders, and a cluster file without any of its secrets.
 struct LiveCluster(ExternalCluster);
@@ -30,7 +33,8 @@ impl LiveCluster {
             format!("tls_dir = \"certs/drill-weekly\"\n[commands]{}", rest.replace("127.0.0.1", "localhost"))
         });
         live.0.launch();
-        until("the nodes respond", || live.try_cli("status").status.success());
+        let log = |node| std::fs::read_to_string(live.0.root.join(format!("node-{node}.log"))).unwrap_or_default();
+        until("the nodes listen", || (1..=3).all(|node| log(node).contains("node_ready")));
         live.cli("init");
         live.cli("series open EM1 --capacity 100000");
         (0..OLD_PURCHASES).for_each(|_| live.buy());
@@ -42,7 +46,7 @@ impl LiveCluster {
         std::fs::write(&path, edit(&std::fs::read_to_string(&path).unwrap())).unwrap();
     }
 
-    fn try_cli(&self, arguments: &str) -> Output {
+    fn cli(&self, arguments: &str) -> Value {
         let config = |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
         let configs = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap());
         let addresses = |port: &str| {
@@ -52,11 +56,7 @@ impl LiveCluster {
         let mut command = Command::new(node_program());
         command.args(arguments.split(' ')).args(["--server", &addresses("client"), "--admin", &addresses("admin")]);
         command.args(["--context", "none", "--tls-dir", "certs/admin-ops", "--timeout", "60s", "--output", "json"]);
-        command.current_dir(&self.0.root).output().unwrap()
-    }
-
-    fn cli(&self, arguments: &str) -> Value {
-        let output = self.try_cli(arguments);
+        let output = command.current_dir(&self.0.root).output().unwrap();
         assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
         serde_json::from_slice(&output.stdout).unwrap()
     }
@@ -191,54 +191,4 @@ fn cluster_without_drill_ledgers_is_refused_before_any_write() {
         "feature level 0, but a live drill needs 1: run `stampede upgrade finalize`",
     );
     assert_refused(drill(&with_secrets, "used"), "series EM1 of the scenario already exists");
-}
-
-/// Drills a cluster with real orders, whose nodes have the bug. One of `ids` must be violated.
-fn finds_planted_bug(bug: u8, scenario: &str, ids: &[&str]) {
-    let _machine = shared();
-    let program = std::env::var("STAMPEDE_PLANTED_BINARY").expect("`make planted-bugs` sets STAMPEDE_PLANTED_BINARY");
-    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG={bug} {program}"));
-    let (run, output) = live.drill(scenario, "run");
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    let verdict = verdict_of(&run);
-    let violated: Vec<&str> =
-        verdict.invariants.iter().filter(|it| it.safety_violations() > 0).map(|it| it.id.as_str()).collect();
-    eprintln!("planted bug {bug} was found by {}", violated.join(" "));
-    assert!(verdict.drill_id.is_some() && verdict.safety == Some(Ruling::Violated), "{}", text(&output));
-    assert!(ids.iter().any(|id| violated.contains(id)), "{}", text(&output));
-}
-
-#[test]
-#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
-fn planted_bug_1_is_found() {
-    let faults = "[faults]\nat = [{ kind = 'isolate-leader', at = '100ms', lasts = '3s' }]";
-    finds_planted_bug(1, &scenario("5s", faults), &["V1", "V11"]);
-}
-
-#[test]
-#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
-fn planted_bug_2_is_found() {
-    let faults = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '4s' }]\n[required]\nsnapshot_installs = 1";
-    finds_planted_bug(2, &scenario("7s", faults), &["V2", "V4", "V13"]);
-}
-
-#[test]
-#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
-fn planted_bug_3_is_found() {
-    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '2s', lasts = '200ms' }]";
-    finds_planted_bug(3, &scenario("4s", faults), &["V1", "V7", "V8", "V13"]);
-}
-
-#[test]
-#[ignore = "needs the build with planted bugs: `make planted-bugs`"]
-fn planted_bug_18_is_found_in_the_requests_of_an_earlier_drill() {
-    let _machine = shared();
-    let program = std::env::var("STAMPEDE_PLANTED_BINARY").expect("`make planted-bugs` sets STAMPEDE_PLANTED_BINARY");
-    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {program}"));
-    // Bug 17 affects only restores, so the nodes are sound until the second drill restarts them.
-    live.drill_safely(&scenario("1s", ""), "sound");
-    std::fs::write(live.0.root.join("bug"), "18").unwrap();
-    let (run, output) =
-        live.drill(&scenario("3s", "[faults]\nat = [{ kind = 'kill-all', at = '100ms', lasts = '200ms' }]"), "run");
-    assert!(verdict_of(&run).invariants.iter().any(|it| it.id == "V27" && it.violations > 0), "{}", text(&output));
 }
