@@ -37,7 +37,7 @@ impl LogFile {
 
     /// Appends every entry that the node has not purged.
     pub(super) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
-        let status = node.status().await.ok_or_else(|| no_response(node.id()))?;
+        let status = node.status_patiently().await.ok_or_else(|| no_response(node.id()))?;
         let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
         self.add_range_of(node, from_index..=u64::MAX).await
     }

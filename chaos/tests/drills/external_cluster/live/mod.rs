@@ -132,17 +132,16 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     assert_ne!(ids[0], ids[1], "the seed was the same");
     assert!(verdict_of(&second).narrowed.iter().any(|narrowed| narrowed.checks == ["V26"]), "the customer was seen");
 
-    // The third drill has an API key, and dials addresses that the certificates do not name.
+    // The third drill has an API key in place of a certificate.
     live.cli("key create drill cron --file drill.key");
     std::fs::create_dir(live.0.root.join("trust")).unwrap();
     std::fs::copy(live.0.root.join("certs/ca.crt"), live.0.root.join("trust/ca.crt")).unwrap();
-    live.edit_file(|file| {
-        file.replace("certs/drill-weekly\"", "trust\"\napi_key_file = \"drill.key\"").replace("localhost", "127.0.0.1")
-    });
+    live.edit_file(|file| file.replace("certs/drill-weekly\"", "trust\"\napi_key_file = \"drill.key\""));
+    live.edit_file(|file| file.replace("variables =", "tls_name = \"other.example\"\nvariables ="));
     let (_, refused) = live.drill(&scenario("1s", ""), "wrong-name");
     assert_eq!(refused.status.code(), Some(3), "{}", text(&refused));
     assert!(text(&refused).contains("certificate not valid for name"), "{}", text(&refused));
-    live.edit_file(|file| file.replace("variables =", "tls_name = \"localhost\"\nvariables ="));
+    live.edit_file(|file| file.replace("other.example", "localhost"));
     let third = live.drill_safely(&scenario("1s", ""), "third");
 
     let earlier = EarlierRun::read_all(&RunFolder::open(&third).unwrap()).unwrap();
