@@ -1,0 +1,59 @@
+{{- /* One step of the backup job. Takes (list $ STEP ARGUMENTS). */}}
+{{- define "stampede.backupStep" -}}
+{{- $root := first . }}
+{{- $backup := $root.Values.backup -}}
+- name: {{ index . 1 }}
+  {{- include "stampede.container" (list $root $root.Values.image) | nindent 2 }}
+  args: {{ concat (list "backup" (index . 1) $backup.target) (last .) | toJson }}
+  env:
+    {{- include "stampede.clientEnv" $root | nindent 4 }}
+    {{- include "stampede.trustEnv" $root | nindent 4 }}
+  {{- with $backup.envSecret }}
+  envFrom:
+    - secretRef: {name: {{ quote . }}}
+  {{- end }}
+  resources: {{ toJson $backup.resources }}
+  volumeMounts:
+    - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
+    - {name: work, mountPath: /work}
+    {{- if $backup.claim }}
+    - {name: backups, mountPath: /backups}
+    {{- end }}
+    {{- include "stampede.trustMount" $root | nindent 4 }}
+{{- end }}
+
+{{- $backup := .Values.backup }}
+{{- if and $backup.target (not .Values.restore.target) -}}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "stampede.metadata" (list . "backup" "-backup") | nindent 2 }}
+spec:
+  schedule: {{ quote $backup.schedule }}
+  timeZone: {{ quote $backup.timeZone }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    metadata:
+      labels:
+        {{- include "stampede.selector" (list . "backup") | nindent 8 }}
+    spec:
+      # A second attempt reuses the files that the first one sent.
+      backoffLimit: 1
+      activeDeadlineSeconds: {{ int $backup.deadlineSeconds }}
+      template:
+        {{- include "stampede.jobPod" (list . "backup") | nindent 8 }}
+          # The image has no shell, so each step is a container. They run in order.
+          initContainers:
+            {{- include "stampede.backupStep" (list . "create" (list "--timeout" "1m")) | nindent 12 }}
+            {{- include "stampede.backupStep" (list . "verify" (list "--work-dir" "/work")) | nindent 12 }}
+          containers:
+            {{- $keep := list "--keep-last" (int $backup.keepLast | toString) "--keep-within" $backup.keepWithin }}
+            {{- include "stampede.backupStep" (list . "prune" (concat $keep (list "--work-dir" "/work"))) | nindent 12 }}
+          volumes:
+            {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "backup"))) | nindent 12 }}
+            - {name: work, emptyDir: {}}
+            {{- with $backup.claim }}
+            - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+            {{- end }}
+            {{- include "stampede.trustVolume" . | nindent 12 }}
+{{- end }}

@@ -1,0 +1,35 @@
+{{- $manager := .Values.tls.certManager }}
+{{- if $manager.issuerRef.name }}
+{{- /* Each holder's identity, as docs/security.md defines it. Only what is used is issued. */}}
+{{- $identities := dict "node" "node" }}
+{{- if and .Values.init .Release.IsInstall }}{{ $_ := set $identities "init" "operator/init" }}{{ end }}
+{{- if .Values.backup.target }}{{ $_ := set $identities "backup" "auditor/backup" }}{{ end }}
+{{- if .Values.drill.enabled }}{{ $_ := set $identities "drill" "drill/weekly" }}{{ end }}
+{{- range $holder, $identity := $identities }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "stampede.metadata" (list $ $holder (print "-" $holder)) | nindent 2 }}
+spec:
+  secretName: {{ include "stampede.tlsSecret" (list $ $holder) | quote }}
+  issuerRef: {{ toJson $manager.issuerRef }}
+  duration: {{ $manager.duration }}
+  renewBefore: {{ $manager.renewBefore }}
+  privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8, rotationPolicy: Always}
+  commonName: {{ $identity }}
+  uris: ["spiffe://{{ include "stampede.clusterName" $ }}/{{ $identity }}"]
+  {{- if eq $holder "node" }}
+  usages: [digital signature, server auth, client auth]
+  dnsNames:
+    - "*.{{ include "stampede.domain" $ }}"
+    - {{ $.Release.Name }}.{{ $.Release.Namespace }}.svc
+    - {{ $.Release.Name }}-webhook.{{ $.Release.Namespace }}.svc
+    {{- range $manager.dnsNames }}
+    - {{ quote . }}
+    {{- end }}
+  {{- else }}
+  usages: [digital signature, client auth]
+  {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,136 @@
+{{- $nodes := .Values.nodes }}
+{{- $selector := include "stampede.selector" (list . "node") | fromYaml | toJson -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "stampede.metadata" (list . "node" "") | nindent 2 }}
+spec:
+  serviceName: {{ .Release.Name }}-nodes
+  replicas: {{ if .Values.restore.target }}0{{ else }}{{ int $nodes.count }}{{ end }}
+  # No node is ready without a majority, so none may wait for another to start.
+  podManagementPolicy: Parallel
+  # Lets a restarted node settle, and its new address spread, before the next one stops.
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{ $selector }}
+  template:
+    metadata:
+      labels: {{ $selector }}
+      annotations:
+        {{- with $nodes.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        # A node reads its configuration only at start.
+        checksum/config: {{ include "stampede.sharedFile" . | sha256sum | quote }}
+    spec:
+      {{- include "stampede.pod" (list . $nodes) | nindent 6 }}
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ int $nodes.terminationGracePeriodSeconds }}
+      {{- with $nodes.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq $nodes.spread.hosts "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {{ $selector }}}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {matchLabels: {{ $selector }}}
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          labelSelector: {matchLabels: {{ $selector }}}
+          {{- if eq $nodes.spread.zones "required" }}
+          whenUnsatisfiable: DoNotSchedule
+          # With fewer zones, one of them holds a majority.
+          minDomains: 3
+          {{- else }}
+          whenUnsatisfiable: ScheduleAnyway
+          {{- end }}
+      containers:
+        - name: stampede
+          {{- include "stampede.container" (list . .Values.image) | nindent 10 }}
+          args: [node, --config, /etc/stampede/config/shared.toml, --config, /etc/stampede/config/$(POD_NAME).toml]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Commands under `kubectl exec` use the local socket, without credentials.
+            - {name: STAMPEDE_ADMIN, value: "unix:/var/lib/stampede/admin.sock"}
+            # A node that is a member already ignores the token.
+            - name: STAMPEDE_JOIN
+              valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
+            {{- include "stampede.trustEnv" . | nindent 12 }}
+          {{- if .Values.backup.continuous }}
+          envFrom:
+            - secretRef: {name: {{ .Values.backup.envSecret | quote }}}
+          {{- end }}
+          ports:
+            - {name: client, containerPort: 7700}
+            - {name: peer, containerPort: 7701}
+            - {name: webhook, containerPort: 7702}
+            - {name: admin, containerPort: 7703}
+            - {name: metrics, containerPort: 9464}
+          # Ten minutes, because a node replays its write-ahead logs before it opens a port.
+          startupProbe:
+            httpGet: {path: /startupz, port: metrics, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # An election is shorter than three periods, so it does not empty the client service.
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          resources: {{ toJson $nodes.resources }}
+          # No subPath: such a mount would never see a renewed certificate or secret.
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/stampede}
+            - {name: config, mountPath: /etc/stampede/config, readOnly: true}
+            - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
+            - {name: serial-key, mountPath: /etc/stampede/serial-key, readOnly: true}
+            {{- if .Values.gateways.secret }}
+            - {name: gateways, mountPath: /etc/stampede/gateways, readOnly: true}
+            {{- end }}
+            {{- if .Values.gateways.tlsSecret }}
+            - {name: webhook-tls, mountPath: /etc/stampede/webhook-tls, readOnly: true}
+            {{- end }}
+            {{- include "stampede.trustMount" . | nindent 12 }}
+      volumes:
+        - {name: config, configMap: {name: {{ .Release.Name }}-config}}
+        {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "node"))) | nindent 8 }}
+        {{- include "stampede.serialKeyVolume" . | nindent 8 }}
+        {{- with .Values.gateways.secret }}
+        {{- include "stampede.secretVolume" (list "gateways" .) | nindent 8 }}
+        {{- end }}
+        {{- with .Values.gateways.tlsSecret }}
+        {{- include "stampede.secretVolume" (list "webhook-tls" .) | nindent 8 }}
+        {{- end }}
+        {{- include "stampede.trustVolume" . | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        {{- include "stampede.claim" . | nindent 8 }}
+{{- /* A smaller cluster has no node to spare, and a budget of none would block every drain. */}}
+{{- if ge (int $nodes.count) 3 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "stampede.metadata" (list . "node" "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ $selector }}
+{{- end }}

@@ -1,0 +1,86 @@
+{{- /* The rules that span several values. values.schema.json checks each value by itself. */}}
+{{- $values := .Values }}
+{{- $count := int $values.nodes.count }}
+{{- $joined := toStrings $values.nodes.joined }}
+
+{{- /* A CronJob's name has at most 52 characters, and a service's name is a DNS label. */}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" .Release.Name) }}
+{{- fail (printf "the release name %q cannot name services and jobs: choose up to 44 characters of a-z 0-9 - that begin with a letter" .Release.Name) }}
+{{- end }}
+{{- if not $values.image }}
+{{- fail "image is not set: build one with `make image IMAGE=REGISTRY/stampede:TAG`, push it, and set image to that name" }}
+{{- end }}
+
+{{- range $values.nodes.joined }}
+{{- if ge (int .) $count }}
+{{- fail (printf "nodes.joined has the ordinal %d, but the last pod is %d: remove it, or raise nodes.count" (int .) (sub $count 1)) }}
+{{- end }}
+{{- end }}
+{{- if and .Release.IsInstall $joined (or $values.init $values.restore.target) }}
+{{- fail "nodes.joined is not empty, but a new cluster has only founding members: set nodes.joined to []" }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $running := int .spec.replicas }}
+{{- range untilStep $running $count 1 }}
+{{- if and $running (not (has (toString .) $joined)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $.Release.Name .))) }}
+{{- fail (printf "nodes.count adds pod %d, which can only join with a token: add %d to nodes.joined, as \"Add a node\" in docs/kubernetes.md describes" . .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials" "serialKey" "backup.target" "backup.target and backup.continuous" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
+{{- range $section, $keys := $values.config }}
+{{- range $key, $_ := $keys }}
+{{- with get $setBy $section | default (get $setBy (print $section "." $key)) }}
+{{- fail (printf "config.%s.%s belongs to the chart: remove it, and see %s in values.yaml" $section $key .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- with $values.gateways }}
+{{- if and .secret (not (or .midtransKey .xenditKey)) }}
+{{- fail "gateways.secret is set, but no gateway uses it: set gateways.midtransKey or gateways.xenditKey to a key of that Secret" }}
+{{- end }}
+{{- if and (not .secret) (or .midtransKey .xenditKey .tlsSecret) }}
+{{- fail "gateways.secret is not set, so the webhook port would stay closed: name the Secret with the gateways' secrets" }}
+{{- end }}
+{{- end }}
+
+{{- range $name := list "backup" "restore" }}
+{{- $target := (get $values $name).target }}
+{{- if and (hasPrefix "s3://" $target) (not $values.backup.envSecret) }}
+{{- fail (printf "%s.target is in S3, but there are no credentials: set backup.envSecret to a Secret with the AWS_* variables" $name) }}
+{{- else if and $target (not (regexMatch "^(s3://.+|/backups/[^/.][^/]*)$" $target)) }}
+{{- fail (printf "%s.target is %q: use s3://bucket/prefix, or /backups/FOLDER with backup.claim" $name $target) }}
+{{- else if and (hasPrefix "/" $target) (not $values.backup.claim) }}
+{{- fail (printf "%s.target is a folder, but no volume holds it: set backup.claim to an existing PersistentVolumeClaim" $name) }}
+{{- end }}
+{{- end }}
+{{- if and $values.backup.continuous (not (hasPrefix "s3://" $values.backup.target)) }}
+{{- fail "backup.continuous needs a target that every node reaches: set backup.target to s3://bucket/prefix" }}
+{{- end }}
+
+{{- if $values.restore.target }}
+{{- if .Release.IsUpgrade }}
+{{- fail "restore.target is set in an upgrade, and would stop every node: pass --set restore.target= once the restore job is complete; to restore again, install a new release" }}
+{{- else if $values.init }}
+{{- fail "init forms an empty cluster, and restore.target restores an old one: set only one of them" }}
+{{- else if eq $values.restore.target $values.backup.target }}
+{{- fail "backup.target is the same as restore.target, which belongs to the old cluster: give the new cluster another backup.target" }}
+{{- else if include "stampede.hasVolumes" . }}
+{{- fail (printf "a restore needs new volumes, but claims named data-%s-N exist: they may hold newer data than the backup, so keep them and install under another release name" .Release.Name) }}
+{{- end }}
+{{- end }}
+
+{{- with $values.drill }}
+{{- if not .enabled }}
+{{- else if not .image }}
+{{- fail "drill.image is not set: build one with `make drill-image DRILL_IMAGE=REGISTRY/stampede-drill:TAG`, push it, and set drill.image to that name" }}
+{{- else if not .pushgateway }}
+{{- fail "drill.pushgateway is not set, so a failed drill would go unnoticed: set it to the URL of a Pushgateway" }}
+{{- else if and .abortOnAlerts (not .prometheus) }}
+{{- fail "drill.abortOnAlerts needs a Prometheus to ask: set drill.prometheus to its URL" }}
+{{- else if lt $count 3 }}
+{{- fail (printf "a drill would stop a cluster of %d: raise nodes.count to 3, or turn drill.enabled off" $count) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,161 @@
+# docs/kubernetes.md is the manual. RELEASE below stands for the name of the Helm release.
+
+# Required: the image that `make image` built, with its registry and its tag or digest.
+image: ""
+imagePullPolicy: IfNotPresent
+# Names of Secrets.
+imagePullSecrets: []
+
+# The cluster's name in certificates, metrics and confirmations. The default is RELEASE.
+clusterName: ""
+
+# Forms a new, empty cluster during `helm install`. Pass it with --set and keep it out of values
+# files: a second cluster in place of a lost one sells the same serial numbers again.
+init: false
+
+nodes:
+  # Three nodes tolerate one failure, and five tolerate two.
+  count: 3
+  # Ordinals of the pods that were added or replaced after the cluster was formed. They get their
+  # node ids from the cluster, in exchange for the token in the Secret RELEASE-join.
+  joined: []
+  # Kubernetes does not let these two change after the installation.
+  storageSize: 20Gi
+  storageClass: ""
+  # There is no CPU limit, because a throttled leader misses its heartbeats.
+  resources:
+    requests: {cpu: "1", memory: 2Gi}
+    limits: {memory: 2Gi}
+  # `required` leaves a pod pending rather than break the rule; `preferred` schedules it anyway.
+  spread:
+    hosts: required
+    zones: preferred
+  # Must be longer than config.node.shutdown_timeout.
+  terminationGracePeriodSeconds: 30
+  priorityClassName: ""
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# Sections and keys of cluster-config/keys.toml. The chart sets ids, addresses and paths itself.
+config:
+  raft:
+    profile: zone
+
+serialKey:
+  # The default is RELEASE-serial-key.
+  secret: ""
+  key: serial.key
+  # Further keys of the same Secret, for `stampede serial-key rotate`.
+  moreKeys: []
+
+gateways:
+  # A Secret with the gateways' secrets. Without it, the webhook port stays closed.
+  secret: ""
+  # The keys of that Secret. A gateway without one is disabled.
+  midtransKey: ""
+  xenditKey: ""
+  # A Secret with a public certificate for the webhook port, in tls.crt and tls.key.
+  tlsSecret: ""
+  service: {type: ClusterIP, annotations: {}}
+
+# The service for portals and gateways that call the gRPC API.
+service: {type: ClusterIP, annotations: {}}
+
+tls:
+  # Secrets with ca.crt, tls.crt and tls.key. The defaults are RELEASE-tls-node and so on.
+  secrets:
+    node: ""
+    # Role `operator`.
+    init: ""
+    # Role `auditor`.
+    backup: ""
+    # Role `drill`.
+    drill: ""
+  certManager:
+    # With a name here, cert-manager fills those Secrets. The issuer must provide ca.crt.
+    issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
+    duration: 2160h
+    # More than the 30 days at which StampedeCertificateExpiresSoon fires.
+    renewBefore: 1080h
+    # Further names of the nodes, such as a load balancer's.
+    dnsNames: []
+
+# A ConfigMap with the CAs to trust for S3 and other HTTPS servers. The images contain none.
+trustedCAs: {configMap: "", key: ca-certificates.crt}
+
+monitoring:
+  # These two need the Prometheus Operator. `labels` are those that your Prometheus selects.
+  serviceMonitor: {enabled: false, interval: 15s, labels: {}}
+  # The rules cover every cluster that a Prometheus scrapes, so enable them in one release only.
+  rules:
+    enabled: false
+    labels: {}
+    # Base URL of a copy of cluster-config/monitoring/runbooks/.
+    runbooksUrl: ""
+  # One ConfigMap for each dashboard, labelled for Grafana's sidecar.
+  dashboards:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+
+backup:
+  # s3://bucket/prefix, or a folder in /backups. With a target, a CronJob takes, verifies and
+  # prunes backups.
+  target: ""
+  # An existing PersistentVolumeClaim to mount at /backups.
+  claim: ""
+  # A Secret with the AWS_* variables.
+  envSecret: ""
+  # The leader also archives every write and reports the age of the backups. S3 only.
+  continuous: false
+  schedule: "17 */6 * * *"
+  timeZone: Etc/UTC
+  keepLast: 4
+  keepWithin: 30d
+  deadlineSeconds: 14400
+  # Verifying holds the whole ledger in memory, and a copy of it on the pod's ephemeral storage.
+  resources:
+    requests: {cpu: 500m, memory: 1Gi}
+
+restore:
+  # A backup target. With it, `helm install` restores the first node's volume and starts no node.
+  # It is read with backup.claim or backup.envSecret.
+  target: ""
+  # Further arguments of `stampede backup restore`, such as [--floor, CPN=500000].
+  args: []
+
+drill:
+  enabled: false
+  # Required: the image that `make drill-image` built.
+  image: ""
+  # A built-in scenario, or a key of scenarioConfigMap.
+  scenario: leader-kill
+  scenarioConfigMap: ""
+  # Tuesday at 10:00, when people are at work.
+  schedule: "0 10 * * 2"
+  timeZone: Asia/Jakarta
+  suspend: false
+  # Required: the URL of the Pushgateway that receives the result.
+  pushgateway: ""
+  # The URL of a Prometheus, and the alerts at which the drill stops and undoes its faults.
+  prometheus: ""
+  abortOnAlerts: []
+  # Further arguments of `stampede-chaos run`, such as [--fail-on, safety].
+  args: []
+  # An existing PersistentVolumeClaim for the reports. Without it they are lost with the pod.
+  claim: ""
+  deadlineSeconds: 3600
+  # Alerts for a failed and an overdue drill. They need the Prometheus Operator, and take
+  # monitoring.rules.labels.
+  alerts: {enabled: true, overdueAfterHours: 192}
+  resources:
+    requests: {cpu: 500m, memory: 512Mi}
+
+# Settings of the pods of the init, backup, restore and drill jobs.
+jobs:
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# The user and group of every pod. Set all three to null where the platform assigns them.
+podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
