@@ -47,6 +47,15 @@ SEAWEEDFS := $(CACHE)/seaweedfs-$(SEAWEEDFS_VERSION)
 # The stock client of the TLS tests.
 GRPCURL_VERSION := 1.9.3
 GRPCURL := $(CACHE)/grpcurl-$(GRPCURL_VERSION)
+# The tests of the Helm chart. The drill image has the same kubectl.
+HELM_VERSION := 4.2.0
+HELM := $(CACHE)/kubernetes-helm-$(HELM_VERSION)
+KUBERNETES_VERSION := 1.34.3
+KUBERNETES_CLIENT := $(CACHE)/kubernetes-client-$(KUBERNETES_VERSION)
+KUBERNETES_SERVER := $(CACHE)/kubernetes-server-$(KUBERNETES_VERSION)
+ETCD_VERSION := 3.4.16
+ETCD := $(CACHE)/etcd-$(ETCD_VERSION)
+KUBERNETES_PATH := $(HELM)/bin:$(KUBERNETES_CLIENT)/bin:$(KUBERNETES_SERVER)/bin:$(ETCD)/bin
 PYTHON_TOOLS := $(CACHE)/tools/python
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
@@ -67,6 +76,8 @@ FUZZ_SECONDS ?= 10
 FUZZ_TARGET ?= notifications replay_files statements payouts audit_lines serial_codes manifests
 ARGS ?= --help
 IMAGE ?= stampede
+DRILL_IMAGE ?= stampede-drill
+KUBECTL ?= $(KUBERNETES_CLIENT)/bin/kubectl
 # Has every planted bug; each is picked by its number (src/planted.rs).
 PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
@@ -74,6 +85,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
+.PHONY: drill-image kubectl kubernetes
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -101,10 +113,10 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs grpcurl drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs grpcurl kubernetes drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# The drill tests run the stampede program, which cargo builds only for a test of its own package.
 	$(CARGO) test $(ALL) --no-run --test tidy
-	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
+	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -187,6 +199,10 @@ release: libclang $(ROCKSDB_COMPILED) ## Build both programs for production: rel
 image: release ## Put stampede into a container image, with a Docker engine and without a registry (IMAGE=name:tag)
 	cluster-config/containers/image.sh $(IMAGE) $(PROGRAM)
 
+drill-image: kubectl release ## Put stampede-chaos and kubectl into an image for the Helm chart's drill (DRILL_IMAGE=name:tag KUBECTL=program)
+	@[ -x "$(KUBECTL)" ] || { echo "There is no kubectl at $(KUBECTL): pass the path of one in KUBECTL." >&2; exit 1; }
+	cluster-config/containers/image.sh $(DRILL_IMAGE) $(PROGRAM)-chaos cluster-config/containers/drill.Dockerfile $(KUBECTL)
+
 dist: release ## Pack both programs with completions, man pages, licences and checksums into target/dist/
 	.ci/dist $(RELEASE) $(CARGO_TARGET_DIR)/dist
 
@@ -255,6 +271,14 @@ seaweedfs:
 
 grpcurl:
 	@.ci/prebuilt-tool grpcurl $(GRPCURL_VERSION) $(GRPCURL) grpcurl -version || true
+
+kubectl:
+	@.ci/prebuilt-tool kubernetes-client $(KUBERNETES_VERSION) $(KUBERNETES_CLIENT) kubectl version --client || true
+
+kubernetes: kubectl
+	@.ci/prebuilt-tool kubernetes-helm $(HELM_VERSION) $(HELM) helm version || true
+	@.ci/prebuilt-tool kubernetes-server $(KUBERNETES_VERSION) $(KUBERNETES_SERVER) kube-apiserver --version || true
+	@.ci/prebuilt-tool etcd $(ETCD_VERSION) $(ETCD) etcd --version || true
 
 # For network faults in namespaces, and for disk faults.
 drill-tools:

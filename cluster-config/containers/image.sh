@@ -1,18 +1,21 @@
 #!/bin/sh
-# Builds a container image of one program, without a registry: image.sh TAG PROGRAM [DOCKERFILE]
+# Builds a container image without a registry: image.sh TAG PROGRAM [DOCKERFILE [MORE_PROGRAMS...]]
 set -eu
 # Root owns these files in the image, and the program runs as another user.
 umask 022
 tag=$1 program=$2
 dockerfile=${3:-$(dirname "$0")/Dockerfile}
+shift $(($# < 3 ? $# : 3))
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 root=$context/root
 mkdir -p "$root/usr/bin" "$root/etc" "$context/data"
-install -m 755 "$program" "$root/usr/bin/"
-# ldd prints the loader's path on a line of its own, and each library's path after an arrow.
-ldd "$program" | grep -o '/[^ ]*' | while read -r library; do
-    install -D "$library" "$root$library"
+for file in "$program" "$@"; do
+    install -m 755 "$file" "$root/usr/bin/"
+    # ldd prints the loader's path on a line of its own, and each library's path after an arrow.
+    ldd "$file" | grep -o '/[^ ]*' | while read -r library; do
+        install -D "$library" "$root$library"
+    done
 done
 # The engine's DNS server resolves the names of other containers.
 echo 'hosts: files dns' > "$root/etc/nsswitch.conf"
