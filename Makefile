@@ -55,7 +55,11 @@ KUBERNETES_CLIENT := $(CACHE)/kubernetes-client-$(KUBERNETES_VERSION)
 KUBERNETES_SERVER := $(CACHE)/kubernetes-server-$(KUBERNETES_VERSION)
 ETCD_VERSION := 3.4.16
 ETCD := $(CACHE)/etcd-$(ETCD_VERSION)
-KUBERNETES_PATH := $(HELM)/bin:$(KUBERNETES_CLIENT)/bin:$(KUBERNETES_SERVER)/bin:$(ETCD)/bin
+COREDNS_VERSION := 1.8.4
+COREDNS := $(CACHE)/coredns-$(COREDNS_VERSION)
+CNI_VERSION := 1.3.0
+CNI := $(CACHE)/cni-plugins-$(CNI_VERSION)
+KUBERNETES_PATH := $(HELM)/bin:$(KUBERNETES_CLIENT)/bin:$(KUBERNETES_SERVER)/bin:$(ETCD)/bin:$(COREDNS)/bin:$(CNI)/lib/cni
 PYTHON_TOOLS := $(CACHE)/tools/python
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
@@ -279,6 +283,9 @@ kubernetes: kubectl
 	@.ci/prebuilt-tool kubernetes-helm $(HELM_VERSION) $(HELM) helm version || true
 	@.ci/prebuilt-tool kubernetes-server $(KUBERNETES_VERSION) $(KUBERNETES_SERVER) kube-apiserver --version || true
 	@.ci/prebuilt-tool etcd $(ETCD_VERSION) $(ETCD) etcd --version || true
+	@.ci/prebuilt-tool coredns $(COREDNS_VERSION) $(COREDNS) coredns -version || true
+	@.ci/prebuilt-tool cni-plugins $(CNI_VERSION) $(CNI) lib/cni/bridge || true
+	@.ci/need openssl openssl openssl || true
 
 # For network faults in namespaces, and for disk faults.
 drill-tools:

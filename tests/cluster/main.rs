@@ -10,6 +10,8 @@ mod cli;
 #[cfg(target_os = "linux")]
 mod containers;
 mod failures;
+#[cfg(target_os = "linux")]
+mod kubernetes;
 mod lifecycle;
 mod membership;
 mod operating;

@@ -21,7 +21,10 @@ spec:
   uris: ["spiffe://{{ include "stampede.clusterName" $ }}/{{ $identity }}"]
   {{- if eq $holder "node" }}
   usages: [digital signature, server auth, client auth]
+  # The loopback names are for `kubectl port-forward`.
+  ipAddresses: [127.0.0.1]
   dnsNames:
+    - localhost
     - "*.{{ include "stampede.domain" $ }}"
     - {{ $.Release.Name }}.{{ $.Release.Namespace }}.svc
     - {{ $.Release.Name }}-webhook.{{ $.Release.Namespace }}.svc

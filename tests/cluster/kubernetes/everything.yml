@@ -1,0 +1,28 @@
+# Values that turn on every part of the chart.
+image: stampede:test
+imagePullSecrets: [registry]
+clusterName: rush
+nodes:
+  storageClass: fast
+  spread: {zones: required}
+  podAnnotations: {example.org/team: ledger}
+  nodeSelector: {pool: ledger}
+  tolerations: [{key: ledger, operator: Exists}]
+config:
+  raft: {snapshot_after_entries: 2000000}
+serialKey: {moreKeys: [serial-2.key]}
+gateways: {secret: gateways, midtransKey: midtrans, xenditKey: xendit, tlsSecret: public}
+tls:
+  certManager: {issuerRef: {name: ledger-ca}, dnsNames: [stamps.example]}
+trustedCAs: {configMap: public-cas}
+monitoring:
+  serviceMonitor: {enabled: true, labels: {release: prometheus}}
+  rules: {enabled: true, labels: {release: prometheus}, runbooksUrl: "https://wiki.example/stampede/"}
+  dashboards: {enabled: true}
+backup: {target: "s3://backups/rush", envSecret: s3, continuous: true}
+drill:
+  enabled: true
+  image: stampede-drill:test
+  pushgateway: http://pushgateway.example:9091
+  prometheus: http://prometheus.example:9090
+  abortOnAlerts: [StampedeNoLeader, StampedeAvailabilityBurnFast]

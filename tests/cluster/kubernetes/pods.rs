@@ -1,0 +1,251 @@
+//! The procedures of `docs/kubernetes.md` with real pods, in the order of a cluster's life. They are
+//! one test because starting Kubernetes takes longer than most of them.
+
+use std::fs::{self, File};
+use std::process::{Command, Stdio};
+
+use serde_json::{Value, json};
+
+use super::one_node::OneNode;
+use super::{CHART, assert_fails, run};
+use crate::harness::until;
+
+/// The jobs run when the test asks, and otherwise only on a leap day.
+const RARELY: &str = "0 0 29 2 *";
+
+/// The release `rush` in the namespace `default`.
+struct Release {
+    node: OneNode,
+    /// The number of pods that commands call.
+    count: usize,
+    /// The printed code of every stamp that was sold.
+    codes: Vec<String>,
+}
+
+fn host(ordinal: usize) -> String {
+    format!("rush-{ordinal}.rush-nodes.default.svc")
+}
+
+impl Release {
+    fn run(&self, line: &str) -> String {
+        run(&mut self.node.command(line))
+    }
+
+    fn helm(&self, verb: &str, flags: &str) -> String {
+        run(self.node.command(&format!("helm {verb} rush {flags}")).arg(CHART))
+    }
+
+    /// Returns a command of the admin, which reaches the client API through its service.
+    fn stampede(&self, line: &str) -> Command {
+        let admins: Vec<_> = (0..self.count).map(|ordinal| format!("{}:7703", host(ordinal))).collect();
+        let flags = format!("--tls-dir certs/admin-test --server rush.default.svc:7700 --admin {}", admins.join(","));
+        self.node.command(&format!("stampede {line} {flags} --timeout 90s --output json"))
+    }
+
+    fn ask(&self, line: &str) -> Value {
+        serde_json::from_str(&run(&mut self.stampede(line))).unwrap()
+    }
+
+    fn create(&self, object: &Value) {
+        fs::write(self.node.path("object.json"), object.to_string()).unwrap();
+        self.run("kubectl create --filename object.json");
+    }
+
+    fn addresses(&self) -> Vec<String> {
+        let address = |ordinal| self.run(&format!("kubectl get pod rush-{ordinal} --output jsonpath={{.status.podIP}}"));
+        (0..self.count).map(address).collect()
+    }
+
+    fn until_job_succeeds(&self, name: &str) {
+        until(&format!("job {name} is complete"), || {
+            let conditions = self.run(&format!("kubectl get job {name} --output jsonpath={{.status.conditions[*].type}}"));
+            assert!(!conditions.contains("Failed"), "job {name} failed");
+            conditions.contains("Complete")
+        });
+    }
+
+    fn until_healthy(&self) {
+        self.run("kubectl rollout status statefulset/rush --timeout 5m");
+        self.ask("health --wait");
+    }
+
+    fn sell(&mut self) {
+        let order = self.ask("order place --series CPN --quantity 1")["order_id"].as_str().unwrap().to_owned();
+        self.ask(&format!("order pay {order} --gateway manual"));
+        let stamp = self.ask(&format!("stamp apply {order} --file values.json"));
+        self.codes.push(stamp["code"].as_str().unwrap().to_owned());
+    }
+
+    fn assert_every_stamp_verifies(&self) {
+        for code in &self.codes {
+            self.ask(&format!("stamp verify {code}"));
+        }
+    }
+
+    fn lose_volume(&self, ordinal: usize) {
+        self.run(&format!("kubectl delete pvc data-rush-{ordinal} --wait=false"));
+        self.run(&format!("kubectl delete pod rush-{ordinal}"));
+    }
+
+    /// Waits until a pod on an empty volume responds, and asserts that it has no cluster.
+    fn assert_is_uninitialized(&self, ordinal: usize) {
+        let mut status = Value::Null;
+        until(&format!("pod {ordinal} responds"), || {
+            let output = self.node.command(&format!("kubectl exec rush-{ordinal} -- stampede status -o json")).output();
+            status = serde_json::from_slice(&output.unwrap().stdout).unwrap_or_default();
+            status[0]["node"].is_number()
+        });
+        assert_eq!(status[0]["role"], "uninitialized");
+    }
+}
+
+fn create_secrets_and_values(release: &Release) {
+    release.run("stampede cert create-ca rush");
+    release.run("stampede cert create-node rush.default.svc --also *.rush-nodes.default.svc");
+    for client in ["operator init", "auditor backup", "drill weekly", "admin test"] {
+        release.run(&format!("stampede cert create-client {client}"));
+    }
+    let folders =
+        [("node", "rush.default.svc"), ("init", "operator-init"), ("backup", "auditor-backup"), ("drill", "drill-weekly")];
+    for (holder, folder) in folders {
+        release.run(&format!("kubectl create secret generic rush-tls-{holder} --from-file certs/{folder}"));
+    }
+    release.run("openssl rand -hex -out serial.key 32");
+    release.run("kubectl create secret generic rush-serial-key --from-file serial.key");
+    release.run("kubectl create secret generic gateways --from-literal xendit=token-of-the-test");
+    release.create(&json!({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+    }));
+    let small = json!({"requests": {"cpu": "50m", "memory": "128Mi"}});
+    let values = json!({
+        "image": release.node.image("node"),
+        "nodes": {"spread": {"hosts": "preferred"}, "resources": small},
+        "gateways": {"secret": "gateways", "xenditKey": "xendit"},
+        "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small},
+        "drill": {
+            "enabled": true, "suspend": true, "image": release.node.image("drill"), "resources": small,
+            "pushgateway": "http://127.0.0.1:9091", "alerts": {"enabled": false},
+        },
+    });
+    fs::write(release.node.path("values.json"), values.to_string()).unwrap();
+}
+
+/// Deletes the leader's pod from a pod of the drill's CronJob, with kubectl in place of the tool.
+fn leader_returns_at_a_new_address(release: &Release) {
+    let leader = usize::try_from(release.ask("leader show")["leader"].as_u64().unwrap()).unwrap() - 1;
+    let before = release.addresses();
+    let job = release.run("kubectl create job drill --from cronjob/rush-drill --dry-run=client --output json");
+    let mut job: Value = serde_json::from_str(&job).unwrap();
+    let container = &mut job["spec"]["template"]["spec"]["containers"][0];
+    container["command"] = json!(["kubectl"]);
+    container["args"] = json!(["delete", "pod", format!("rush-{leader}"), "--grace-period=1", "--wait=false"]);
+    release.create(&job);
+    release.until_job_succeeds("drill");
+    release.until_healthy();
+    assert_ne!(release.addresses()[leader], before[leader]);
+}
+
+fn new_setting_restarts_every_pod(release: &Release) {
+    let before = release.addresses();
+    release.helm("upgrade", "--reuse-values --set config.raft.append_entries_max=128");
+    release.until_healthy();
+    assert!(release.addresses().iter().all(|address| !before.contains(address)));
+}
+
+fn node_with_a_lost_volume_is_replaced(release: &Release) {
+    release.lose_volume(0);
+    release.assert_is_uninitialized(0);
+    assert_fails(&mut release.node.command("kubectl exec rush-0 -- stampede init"), "exit code 5");
+
+    let log = release.node.path("replace.log");
+    let mut replace = release.stampede(&format!("member replace 1 --with {}:7701 --confirm rush --wait 2m", host(0)));
+    let mut replace = replace.stdout(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap();
+    let mut token = None;
+    until("a token is printed", || {
+        let text = fs::read_to_string(&log).unwrap();
+        token = text.split_once("--join ").and_then(|(_, rest)| rest.split_once('\n')).map(|(token, _)| token.to_owned());
+        token.is_some()
+    });
+    release.run(&format!("kubectl create secret generic rush-join --from-literal token={}", token.unwrap()));
+    release.helm("upgrade", "--reuse-values --set nodes.joined={0}");
+    release.lose_volume(0);
+    assert!(replace.wait().unwrap().success(), "{}", fs::read_to_string(&log).unwrap());
+    release.run("kubectl delete secret rush-join");
+    release.until_healthy();
+}
+
+fn node_is_added_and_removed(release: &mut Release) {
+    let token = release.ask("member add")["token"].as_str().unwrap().to_owned();
+    release.run(&format!("kubectl create secret generic rush-join --from-literal token={token}"));
+    release.helm("upgrade", "--reuse-values --set nodes.count=4,nodes.joined={0,3}");
+    until("node 5 has caught up", || {
+        let members = release.ask("member list");
+        members
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|member| member["node"] == 5 && member["reachable"] == true && member["lag"] == 0)
+    });
+    release.count = 4;
+    release.ask("member promote 5");
+    release.run("kubectl delete secret rush-join");
+    release.until_healthy();
+
+    release.ask("member remove 5 --confirm rush");
+    release.helm("upgrade", "--reuse-values --set nodes.count=3,nodes.joined={0}");
+    release.run("kubectl delete pvc data-rush-3");
+    release.count = 3;
+    release.until_healthy();
+}
+
+fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
+    release.run("kubectl scale statefulset rush --replicas 0");
+    release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
+    release.run("helm rollback rush 1 --force-conflicts");
+    release.assert_is_uninitialized(0);
+    assert!(!release.run("kubectl get jobs --output name").contains("init"));
+}
+
+fn backup_is_restored(release: &Release) {
+    release.run("helm uninstall rush");
+    release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
+    release.helm("install", "--values values.json --set restore.target=/backups/rush,backup.target=/backups/restored");
+    release.until_job_succeeds("rush-restore");
+    release.helm("upgrade", "--reuse-values --set restore.target=");
+    until("the restored node runs", || {
+        let started = "kubectl get pod rush-0 --ignore-not-found --output jsonpath={.status.containerStatuses[0].started}";
+        release.run(started) == "true"
+    });
+    release.run("kubectl exec rush-0 -- stampede init --wait --timeout 90s");
+    release.until_healthy();
+}
+
+#[test]
+fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
+    let Some(node) = OneNode::start() else { return };
+    let mut release = Release { node, count: 3, codes: Vec::new() };
+    release.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
+    create_secrets_and_values(&release);
+    release.helm("install", "--values values.json --set init=true");
+    release.until_healthy();
+    release.ask("series open CPN --capacity 1000");
+    release.sell();
+    assert_fails(&mut release.stampede("init"), "already initialised");
+
+    leader_returns_at_a_new_address(&release);
+    release.sell();
+    node_with_a_lost_volume_is_replaced(&release);
+    release.sell();
+    // The replacement now restarts without its token.
+    new_setting_restarts_every_pod(&release);
+    release.sell();
+    node_is_added_and_removed(&mut release);
+    release.assert_every_stamp_verifies();
+
+    release.run("kubectl create job backup --from cronjob/rush-backup");
+    release.until_job_succeeds("backup");
+    rollback_forms_no_cluster_on_new_volumes(&release);
+    backup_is_restored(&release);
+    release.assert_every_stamp_verifies();
+}

@@ -1,0 +1,171 @@
+//! The chart's rendered text: its lint, its messages, and its agreement with the program.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+use serde_json::Value;
+use stampede::operations::config::{Sources, load};
+
+use super::{CHART, EVERYTHING, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run};
+
+fn helm(args: &[&str]) -> Command {
+    let mut command = Command::new("helm");
+    command.args(args).env("KUBECONFIG", "/dev/null");
+    command
+}
+
+fn template(chart: &str, set: &str) -> Command {
+    helm(&["template", "ledger", chart, "--namespace", "shop", "--values", EVERYTHING, "--set", set])
+}
+
+fn render(set: &str) -> Vec<Value> {
+    objects_in(&run(&mut template(CHART, set)))
+}
+
+fn find<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
+    let found = objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
+    found.unwrap_or_else(|| panic!("there is no {kind} {name}"))
+}
+
+fn strings(list: &Value) -> Vec<String> {
+    list.as_array().into_iter().flatten().map(|item| item.as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn chart_passes_the_strict_lint_and_has_the_version_of_the_program() {
+    if !has(&["helm"]) {
+        return;
+    }
+    run(&mut helm(&["lint", "--strict", CHART, "--set", "image=stampede:test"]));
+    for set in ["init=true", "restore.target=s3://backups/old"] {
+        run(&mut helm(&["lint", "--strict", CHART, "--values", EVERYTHING, "--set", set]));
+    }
+    assert_eq!(objects_in(&run(&mut helm(&["show", "chart", CHART])))[0]["appVersion"], env!("CARGO_PKG_VERSION"));
+}
+
+#[test]
+fn bad_values_fail_with_the_cause_and_the_next_step() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let cases = [
+        ("image=", "image is not set: build one with `make image"),
+        ("replicas=5", "'replicas' not allowed"),
+        ("nodes.count=9", "/nodes/count"),
+        ("clusterName=Rush", "/clusterName"),
+        ("nodes.joined={3}", "the last pod is 2: remove it"),
+        ("nodes.joined={1},init=true", "only founding members: set nodes.joined to []"),
+        ("config.node.id=4", "config.node.id belongs to the chart: remove it"),
+        ("config.security.insecure=true", "config.security.insecure belongs to the chart"),
+        ("gateways.secret=", "webhook port would stay closed: name the Secret"),
+        ("gateways.midtransKey=,gateways.xenditKey=", "no gateway uses it: set gateways.midtransKey"),
+        ("backup.envSecret=", "no credentials: set backup.envSecret"),
+        ("backup.target=/tmp/backups", "use s3://bucket/prefix, or /backups/FOLDER"),
+        ("backup.target=/backups/rush", "no volume holds it: set backup.claim"),
+        ("backup.target=/backups/rush,backup.claim=backups", "every node reaches: set backup.target to s3://"),
+        ("restore.target=s3://backups/old,init=true", "set only one of them"),
+        ("restore.target=s3://backups/rush", "give the new cluster another backup.target"),
+        ("drill.image=", "drill.image is not set: build one with `make drill-image"),
+        ("drill.pushgateway=", "would go unnoticed: set it to the URL"),
+        ("drill.prometheus=", "needs a Prometheus to ask: set drill.prometheus"),
+        ("nodes.count=1", "a drill would stop a cluster of 1: raise nodes.count"),
+    ];
+    for (set, message) in cases {
+        assert_fails(&mut template(CHART, set), message);
+    }
+    assert_fails(template(CHART, "restore.target=s3://backups/old").arg("--is-upgrade"), "would stop every node");
+    assert_fails(&mut helm(&["template", "2024.rush", CHART, "--values", EVERYTHING]), "that begin with a letter");
+}
+
+#[test]
+fn every_pod_gets_a_configuration_that_the_node_accepts() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let objects = render("nodes.count=5,nodes.joined={1}");
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in find(&objects, "ConfigMap", "ledger-config")["data"].as_object().unwrap() {
+        fs::write(folder.path().join(name), text.as_str().unwrap()).unwrap();
+    }
+    for (ordinal, id) in [1, 0, 3, 4, 5].into_iter().enumerate() {
+        let files = vec![folder.path().join("shared.toml"), folder.path().join(format!("ledger-{ordinal}.toml"))];
+        let loaded = load(&Sources { files, ..Sources::default() }).unwrap();
+        assert_eq!(loaded.warnings, Vec::<String>::new());
+        assert_eq!(loaded.config.node.id, id);
+        assert_eq!(loaded.config.raft.snapshot_after_entries, 2_000_000);
+    }
+}
+
+#[test]
+fn packaged_chart_has_the_rules_and_dashboards_of_the_program() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let packed = run(helm(&["package", CHART, "--destination"]).arg(folder.path()));
+    let objects = objects_in(&run(&mut template(packed.rsplit(' ').next().unwrap(), "init=false")));
+
+    let rules =
+        run(Command::new(STAMPEDE).args(["generate", "prometheus-rules", "--runbooks", "https://wiki.example/stampede"]));
+    assert_eq!(find(&objects, "PrometheusRule", "ledger")["spec"], objects_in(&rules)[0]);
+    for file in fs::read_dir(Path::new(REPOSITORY).join("cluster-config/monitoring/dashboards")).unwrap() {
+        let path = file.unwrap().path();
+        let name = path.file_stem().unwrap().to_str().unwrap();
+        let map = find(&objects, "ConfigMap", &name.replace("stampede", "ledger-dashboard"));
+        assert_eq!(map["data"][format!("{name}.json")], fs::read_to_string(&path).unwrap());
+    }
+}
+
+#[test]
+fn drill_alerts_fire_for_a_failed_and_an_overdue_drill() {
+    if !has(&["helm", "promtool"]) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let rules = find(&render("init=false"), "PrometheusRule", "ledger-drill")["spec"].to_string();
+    fs::write(folder.path().join("rules.json"), rules).unwrap();
+    fs::write(folder.path().join("tests.yml"), include_str!("drill-alerts.yml")).unwrap();
+    run(Command::new("promtool").args(["test", "rules", "tests.yml"]).current_dir(&folder));
+}
+
+/// Writes the TLS folder that a cert-manager `Certificate` asks for.
+fn issue(spec: &Value, folder: &Path) {
+    let mut authority = CertificateParams::default();
+    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
+    let mut params = CertificateParams::new([strings(&spec["dnsNames"]), strings(&spec["ipAddresses"])].concat()).unwrap();
+    params.distinguished_name.push(rcgen::DnType::CommonName, spec["commonName"].as_str().unwrap());
+    params.subject_alt_names.extend(strings(&spec["uris"]).into_iter().map(|uri| SanType::URI(uri.try_into().unwrap())));
+    let usages = [("server auth", ExtendedKeyUsagePurpose::ServerAuth), ("client auth", ExtendedKeyUsagePurpose::ClientAuth)];
+    let is_wanted = |name: &str| strings(&spec["usages"]).iter().any(|usage| usage == name);
+    params.extended_key_usages.extend(usages.into_iter().filter(|(name, _)| is_wanted(name)).map(|(_, usage)| usage));
+    let key = KeyPair::generate().unwrap();
+    fs::write(folder.join("ca.crt"), authority.pem()).unwrap();
+    fs::write(folder.join("tls.crt"), params.signed_by(&key, &authority).unwrap().pem()).unwrap();
+    fs::write(folder.join("tls.key"), key.serialize_pem()).unwrap();
+}
+
+#[test]
+fn certificates_for_cert_manager_have_identities_that_the_program_accepts() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let objects = render("init=true");
+    for (holder, identity) in
+        [("node", "node"), ("init", "operator/init"), ("backup", "auditor/backup"), ("drill", "drill/weekly")]
+    {
+        let spec = &find(&objects, "Certificate", &format!("ledger-{holder}"))["spec"];
+        assert_eq!(spec["secretName"], format!("ledger-tls-{holder}"));
+        let folder = tempfile::tempdir().unwrap();
+        issue(spec, folder.path());
+        let report = run(Command::new(STAMPEDE).args(["cert", "inspect"]).arg(folder.path()));
+        assert!(report.contains(&format!("spiffe://rush/{identity}")), "{report}");
+    }
+    let names = strings(&find(&objects, "Certificate", "ledger-node")["spec"]["dnsNames"]);
+    let scraped_as = &find(&objects, "ServiceMonitor", "ledger")["spec"]["endpoints"][0]["tlsConfig"]["serverName"];
+    for name in ["*.ledger-nodes.shop.svc", scraped_as.as_str().unwrap()] {
+        assert!(names.iter().any(|found| found == name), "{name} is not in {names:?}");
+    }
+}
