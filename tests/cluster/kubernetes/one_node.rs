@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{REPOSITORY, STAMPEDE, find_program, has, printed, run};
-use crate::harness::until;
 
 const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet kubectl helm coredns host-local";
 /// The container's image is empty, and gets these of the machine, read-only.
@@ -53,11 +52,9 @@ impl OneNode {
         let node = Self { name: format!("stampede-kubernetes-{}", std::process::id()), state: tempfile::tempdir().unwrap() };
         node.build_images();
         node.run_container();
-        until("Kubernetes is ready", || {
-            let is_running = run(Command::new("docker").args(["inspect", "--format", "{{.State.Running}}", &node.name]));
-            assert_eq!(is_running, "true", "{}", run(Command::new("sh").args(["-c", "tail *.log"]).current_dir(&node.state)));
-            node.path("ready").exists()
-        });
+        // The wait also ends if the container does.
+        let waited = node.command("timeout 5m sh -c").arg("until [ -e ready ]; do sleep 0.2; done").status().unwrap();
+        assert!(waited.success(), "{}", run(Command::new("sh").args(["-c", "tail -n 10 *.log"]).current_dir(&node.state)));
         Some(node)
     }
 

@@ -67,6 +67,10 @@ impl Release {
     fn until_healthy(&self) {
         self.run("kubectl rollout status statefulset/rush --timeout 5m");
         self.ask("health --wait");
+        // kube-proxy learns of ready pods a moment after the StatefulSet does.
+        until("the client service has a pod", || {
+            self.node.command("bash -c </dev/tcp/rush.default.svc/7700").output().unwrap().status.success()
+        });
     }
 
     fn sell(&mut self) {
@@ -121,6 +125,8 @@ fn create_secrets_and_values(release: &Release) {
     let values = json!({
         "image": release.node.image("node"),
         "nodes": {"spread": {"hosts": "preferred"}, "resources": small},
+        // The nodes share a few cores with all of Kubernetes, and with other tests.
+        "config": {"raft": {"profile": "region"}},
         "gateways": {"secret": "gateways", "xenditKey": "xendit"},
         "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small},
         "drill": {
@@ -129,6 +135,15 @@ fn create_secrets_and_values(release: &Release) {
         },
     });
     fs::write(release.node.path("values.json"), values.to_string()).unwrap();
+}
+
+fn commands_work_through_forwarded_ports(release: &Release) {
+    let forward = "for pod in 0 1 2; do kubectl port-forward rush-$pod 77${pod}3:7703 >/dev/null 2>&1 & done";
+    run(release.node.command("sh -c").arg(forward));
+    // The first leader is listed last, so that a follower is asked first.
+    let flags = "--tls-dir certs/admin-test --admin 127.0.0.1:7723,127.0.0.1:7713,127.0.0.1:7703 --timeout 90s";
+    release.run(&format!("stampede health --wait {flags}"));
+    assert!(release.run(&format!("stampede member list {flags}")).contains(&host(2)));
 }
 
 /// Deletes the leader's pod from a pod of the drill's CronJob, with kubectl in place of the tool.
@@ -232,6 +247,7 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     release.ask("series open CPN --capacity 1000");
     release.sell();
     assert_fails(&mut release.stampede("init"), "already initialised");
+    commands_work_through_forwarded_ports(&release);
 
     leader_returns_at_a_new_address(&release);
     release.sell();
