@@ -118,8 +118,8 @@ unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contai
 	$(CARGO) test $(ALL) --lib $(TEST)
 
 test: setup prometheus seaweedfs grpcurl kubernetes drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
-	@# The drill tests run the stampede program, which cargo builds only for a test of its own package.
-	$(CARGO) test $(ALL) --no-run --test tidy
+	@# Some tests run the other package's program, which cargo builds only for a test of that package.
+	$(CARGO) test $(ALL) --no-run --test tidy --test checker
 	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
@@ -288,6 +288,7 @@ kubernetes: kubectl
 	@.ci/prebuilt-tool coredns $(COREDNS_VERSION) $(COREDNS) coredns -version || true
 	@.ci/prebuilt-tool cni-plugins $(CNI_VERSION) $(CNI) lib/cni/bridge || true
 	@.ci/need openssl openssl openssl || true
+	@.ci/need prometheus-pushgateway prometheus-pushgateway golang-github-prometheus-pushgateway || true
 
 # For network faults in namespaces, and for disk faults.
 drill-tools:

@@ -129,7 +129,7 @@ drill:
   # Required: the image that `make drill-image` built.
   image: ""
   # A built-in scenario, or a key of scenarioConfigMap.
-  scenario: leader-kill
+  scenario: weekly
   scenarioConfigMap: ""
   # Tuesday at 10:00, when people are at work.
   schedule: "0 10 * * 2"

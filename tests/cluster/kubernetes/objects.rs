@@ -70,6 +70,7 @@ fn assert_drill_has_only_its_rights(server: &ApiServer) {
         ("delete pod/ledger-0 -n shop", "yes"),
         ("delete pod/ledger-2 -n shop", "yes"),
         ("get networkpolicies -n shop", "yes"),
+        ("list networkpolicies -n shop", "yes"),
         ("create networkpolicies -n shop", "yes"),
         ("patch networkpolicies -n shop", "yes"),
         ("delete networkpolicies -n shop", "yes"),

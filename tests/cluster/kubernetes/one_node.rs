@@ -9,12 +9,20 @@ use std::process::Command;
 
 use super::{REPOSITORY, STAMPEDE, find_program, has, printed, run};
 
-const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet kubectl helm coredns host-local";
+const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet kubectl helm coredns host-local \
+    prometheus-pushgateway";
 /// The container's image is empty, and gets these of the machine, read-only.
 const SYSTEM: [&str; 8] = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/alternatives", "/etc/ssl", "/etc/passwd"];
 const CONTAINER_FLAGS: &str = "--detach --network none --cgroupns private --cap-add SYS_ADMIN --cap-add NET_ADMIN \
     --cap-add SYS_PTRACE --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
     --tmpfs /run:exec --tmpfs /tmp --volume /var --workdir /state --env KUBECONFIG=/state/kubeconfig";
+
+/// The drill tool, which `make test` builds first.
+fn tool() -> PathBuf {
+    let tool = Path::new(STAMPEDE).with_file_name("stampede-chaos");
+    assert!(tool.is_file(), "{} is missing: run this test with `make test`", tool.display());
+    tool
+}
 
 pub(super) struct OneNode {
     /// The container's name, and the prefix of the images' names.
@@ -58,7 +66,7 @@ impl OneNode {
         Some(node)
     }
 
-    /// Returns the full name of an image. Pods can use `node` and `drill`, which lacks the tool.
+    /// Returns the full name of an image. Pods can use `node` and `drill`.
     pub(super) fn image(&self, name: &str) -> String {
         format!("{}-{name}:test", self.name)
     }
@@ -74,8 +82,7 @@ impl OneNode {
         let images = [
             ("pause", vec![find_program("sleep").unwrap(), self.path("pause.Dockerfile")]),
             ("node", vec![STAMPEDE.into(), folder.join("Dockerfile")]),
-            // This package's tests do not build stampede-chaos, so another program takes its place.
-            ("drill", vec![find_program("sleep").unwrap(), folder.join("drill.Dockerfile"), find_program("kubectl").unwrap()]),
+            ("drill", vec![tool(), folder.join("drill.Dockerfile"), find_program("kubectl").unwrap()]),
         ];
         for (name, args) in images {
             run(Command::new(folder.join("image.sh")).arg(self.image(name)).args(args));

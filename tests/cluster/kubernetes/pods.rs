@@ -7,11 +7,14 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 
 use super::one_node::OneNode;
-use super::{CHART, assert_fails, run};
+use super::{CHART, REPOSITORY, assert_fails, run};
 use crate::harness::until;
 
 /// The jobs run when the test asks, and otherwise only on a leap day.
 const RARELY: &str = "0 0 29 2 *";
+
+/// On the Kubernetes node, at the address that its pods use for it.
+const PUSHGATEWAY: &str = "10.88.0.1:9091";
 
 /// The release `rush` in the namespace `default`.
 struct Release {
@@ -131,7 +134,8 @@ fn create_secrets_and_values(release: &Release) {
         "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small},
         "drill": {
             "enabled": true, "suspend": true, "image": release.node.image("drill"), "resources": small,
-            "pushgateway": "http://127.0.0.1:9091", "alerts": {"enabled": false},
+            "pushgateway": format!("http://{PUSHGATEWAY}"), "alerts": {"enabled": false},
+            "scenarioConfigMap": "scenarios", "scenario": "drill.toml", "args": ["--fail-on", "safety"],
         },
     });
     fs::write(release.node.path("values.json"), values.to_string()).unwrap();
@@ -146,19 +150,35 @@ fn commands_work_through_forwarded_ports(release: &Release) {
     assert!(release.run(&format!("stampede member list {flags}")).contains(&host(2)));
 }
 
-/// Deletes the leader's pod from a pod of the drill's CronJob, with kubectl in place of the tool.
-fn leader_returns_at_a_new_address(release: &Release) {
-    let leader = usize::try_from(release.ask("leader show")["leader"].as_u64().unwrap()).unwrap() - 1;
+/// Runs the drill's CronJob, which deletes the leader's pod.
+fn drill_holds_and_the_leader_returns_at_a_new_address(release: &Release) {
+    let start =
+        format!("prometheus-pushgateway --persistence.file= --web.listen-address={PUSHGATEWAY} >pushgateway.log 2>&1 &");
+    run(release.node.command("sh -c").arg(start));
+    release.run(&format!("kubectl create configmap scenarios --from-file {REPOSITORY}/tests/cluster/kubernetes/drill.toml"));
     let before = release.addresses();
-    let job = release.run("kubectl create job drill --from cronjob/rush-drill --dry-run=client --output json");
-    let mut job: Value = serde_json::from_str(&job).unwrap();
-    let container = &mut job["spec"]["template"]["spec"]["containers"][0];
-    container["command"] = json!(["kubectl"]);
-    container["args"] = json!(["delete", "pod", format!("rush-{leader}"), "--grace-period=1", "--wait=false"]);
-    release.create(&job);
-    release.until_job_succeeds("drill");
+    release.run("kubectl create job drill --from cronjob/rush-drill");
+    release.run("kubectl wait job/drill --for jsonpath={.status.conditions[0].status}=True --timeout 5m");
+    let log = release.run("kubectl logs job/drill");
+    assert!(log.contains("safety      held") && log.ends_with("exit    0 (held)"), "{log}");
     release.until_healthy();
-    assert_ne!(release.addresses()[leader], before[leader]);
+    assert_ne!(release.addresses(), before);
+    assert_eq!(release.run("kubectl get networkpolicies --output name"), "");
+    let pushed = release.run(&format!("kubectl --server http://{PUSHGATEWAY} --kubeconfig /dev/null get --raw /metrics"));
+    let result = "stampede_drill_result_exit_code{cluster=\"rush\",instance=\"\",job=\"stampede-drill\",scenario=\"pods\"} 0";
+    assert!(pushed.contains(result), "{pushed}");
+}
+
+/// As after a drill whose pod died during a cut, and took its undo journal with it.
+fn leftover_cut_is_reported_and_healed(release: &Release) {
+    for (action, from) in [("cut", 1), ("cut", 2), ("heal", 1)] {
+        release.run(&format!("stampede-chaos kubernetes-link {action} rush-{from} rush-0"));
+    }
+    let senders = "jsonpath={.spec.ingress[0].from[0].podSelector.matchExpressions[0].values}";
+    assert_eq!(release.run(&format!("kubectl get networkpolicy stampede-drill-rush-0 --output {senders}")), r#"["rush-2"]"#);
+    assert_fails(&mut release.node.command("stampede-chaos run weekly --target kubernetes"), "heal --target kubernetes");
+    release.run("stampede-chaos heal --target kubernetes");
+    assert_eq!(release.run("kubectl get networkpolicies --output name"), "");
 }
 
 fn new_setting_restarts_every_pod(release: &Release) {
@@ -225,6 +245,11 @@ fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
 fn backup_is_restored(release: &Release) {
     release.run("helm uninstall rush");
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
+    release.helm("install", "--values values.json --set restore.target=/backups/mistyped");
+    let mut upgrade = release.node.command("helm upgrade rush --reuse-values --set restore.target=");
+    assert_fails(upgrade.arg(CHART), "the job rush-restore has not succeeded");
+    release.run("helm uninstall rush --cascade foreground --wait");
+    release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
     release.helm("install", "--values values.json --set restore.target=/backups/rush,backup.target=/backups/restored");
     release.until_job_succeeds("rush-restore");
     release.helm("upgrade", "--reuse-values --set restore.target=");
@@ -249,7 +274,8 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     assert_fails(&mut release.stampede("init"), "already initialised");
     commands_work_through_forwarded_ports(&release);
 
-    leader_returns_at_a_new_address(&release);
+    drill_holds_and_the_leader_returns_at_a_new_address(&release);
+    leftover_cut_is_reported_and_healed(&release);
     release.sell();
     node_with_a_lost_volume_is_replaced(&release);
     release.sell();

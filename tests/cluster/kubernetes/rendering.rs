@@ -96,6 +96,9 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
         assert_eq!(loaded.config.node.id, id);
         assert_eq!(loaded.config.raft.snapshot_after_entries, 2_000_000);
     }
+    let objects = render("nodes.joined={1,2}");
+    let last_founder = find(&objects, "ConfigMap", "ledger-config")["data"]["ledger-0.toml"].as_str().unwrap();
+    assert!(!last_founder.contains("members"), "it could form a cluster alone: {last_founder}");
 }
 
 #[test]

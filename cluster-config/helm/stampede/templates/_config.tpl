@@ -56,7 +56,9 @@ change of membership restarts no other pod.
 {{- define "stampede.podFile" -}}
 {{- $root := first . }}
 {{- $joined := toStrings $root.Values.nodes.joined }}
-{{- if has (toString (last .)) $joined -}}
+{{- /* With only itself in its list, the last founder could form a second cluster on a lost volume. */}}
+{{- $isAlone := and $joined (eq (add1 (len (uniq $joined))) (int64 $root.Values.nodes.count)) }}
+{{- if or $isAlone (has (toString (last .)) $joined) -}}
 [advertise]
 client = "{{ include "stampede.host" . }}:7700"
 peer = "{{ include "stampede.host" . }}:7701"

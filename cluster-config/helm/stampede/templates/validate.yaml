@@ -72,6 +72,12 @@
 {{- end }}
 {{- end }}
 
+{{- with lookup "batch/v1" "Job" .Release.Namespace (print .Release.Name "-restore") }}
+{{- if and $.Release.IsUpgrade (not (dig "status" "succeeded" 0 .)) }}
+{{- fail (printf "the job %s has not succeeded, so the nodes would start without the backup: wait for it, or read its log, uninstall the release, delete its volume claims and install again" .metadata.name) }}
+{{- end }}
+{{- end }}
+
 {{- with $values.drill }}
 {{- if not .enabled }}
 {{- else if not .image }}
