@@ -288,6 +288,9 @@ pub const EXITING_TIMEOUT: Duration = Duration::from_secs(60);
 pub const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
 /// Time for a started node to answer its first status call. Replaying a long log takes seconds.
 pub const READY_DEADLINE: Duration = Duration::from_secs(30);
+/// The same after a fault on a live cluster. A new pod must be scheduled, and DNS caches its old
+/// address for half a minute.
+pub const LIVE_RESTART_DEADLINE: Duration = Duration::from_secs(120);
 /// Time from the first start to the first leader.
 pub const FORM_DEADLINE: Duration = Duration::from_secs(30);
 /// Time for buyers and notifications to finish, beyond the longest stay that the scenario allows.

@@ -333,7 +333,7 @@ impl Cluster {
             }
         }
         for node in &self.nodes {
-            node.wait_ready(limits::READY_DEADLINE).await?;
+            node.wait_ready(node.restart_deadline()).await?;
             if self.uses_drill_controls {
                 node.set_clock(Clock::RIGHT).await?;
                 node.arm(None).await?;

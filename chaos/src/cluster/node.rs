@@ -221,6 +221,11 @@ impl Node {
         }
     }
 
+    /// How long the node may take to respond after a fault has ended its process.
+    pub(crate) fn restart_deadline(&self) -> Duration {
+        if self.address().door.drill_id().is_some() { limits::LIVE_RESTART_DEADLINE } else { limits::READY_DEADLINE }
+    }
+
     /// Sends SIGTERM without waiting. Returns whether the node was running.
     ///
     /// # Errors

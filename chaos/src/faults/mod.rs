@@ -286,10 +286,10 @@ impl Injection<'_> {
     async fn wait_healed(&self, target: Target) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         // If the node has exited meanwhile, the supervisor restarts it.
-        let answers = poll_until(limits::READY_DEADLINE, || async { node.status().await.is_some() }).await;
+        let answers = poll_until(node.restart_deadline(), || async { node.status().await.is_some() }).await;
         let (fault, node_id) = (self.fault.number, target.node);
         ensure!(answers, NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond")));
-        node.wait_ready(limits::READY_DEADLINE).await?;
+        node.wait_ready(node.restart_deadline()).await?;
         self.record_stage(FaultStage::Healed, target)
     }
 }

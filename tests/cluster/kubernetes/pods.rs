@@ -274,10 +274,11 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     assert_fails(&mut release.stampede("init"), "already initialised");
     commands_work_through_forwarded_ports(&release);
 
+    node_with_a_lost_volume_is_replaced(&release);
+    release.sell();
+    // Pod 0 is now node 4.
     drill_holds_and_the_leader_returns_at_a_new_address(&release);
     leftover_cut_is_reported_and_healed(&release);
-    release.sell();
-    node_with_a_lost_volume_is_replaced(&release);
     release.sell();
     // The replacement now restarts without its token.
     new_setting_restarts_every_pod(&release);

@@ -9,10 +9,10 @@ use tokio::time::timeout;
 
 use super::{DRILL_IDS, first_status, in_drill, obstacle};
 use crate::client::NodeAddress;
-use crate::cluster::ClusterFile;
+use crate::cluster::{ClusterFile, admin_client};
 use crate::host::network::Connector;
 use crate::limits;
-use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Totals};
 
 pub struct Health {
     statuses: Vec<GetStatusResponse>,
@@ -96,6 +96,16 @@ impl Health {
         let behind = behind.map(|member| format!("node {} is not keeping up with the leader", member.node_id));
         self.unreachable.iter().cloned().chain(of_nodes).chain(behind).collect()
     }
+}
+
+/// Asks each node of the file once for its id.
+pub(in crate::cluster) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
+    let ask = async |address: NodeAddress| {
+        let mut admin = admin_client(&address.admin, &address.door);
+        let status = timeout(limits::ADMIN_DEADLINE, admin.get_status(GetStatusRequest {})).await.ok()?.ok()?;
+        u16::try_from(status.get_ref().node_id).ok().filter(|id| *id > 0)
+    };
+    join_all(file.nodes.iter().map(|node| ask(in_drill(&node.address, DRILL_IDS.start)))).await
 }
 
 /// A node listens there only if it has a gateway's secret. A proxy such as Docker's accepts the

@@ -14,6 +14,9 @@ use anyhow::{Context, bail, ensure};
 use serde::Serialize;
 use tempfile::TempDir;
 
+use super::ClusterFile;
+use super::live::health::reported_ids;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Platform {
     /// A Docker Compose project on this machine.
@@ -79,16 +82,16 @@ impl Target {
     }
 
     /// Returns `None` without `--target`. `tool` is this program, which some commands run.
-    /// `copies_credentials` lets it take the platform's own if none are named.
+    /// `is_for_run` lets it take the platform's own credentials if none are named, and call the nodes.
     ///
     /// # Errors
     /// The platform's program is missing or fails, or it has no such cluster, or several.
-    pub fn discover(&self, tool: &Path, copies_credentials: bool) -> anyhow::Result<Option<Discovered>> {
+    pub fn discover(&self, tool: &Path, is_for_run: bool) -> anyhow::Result<Option<Discovered>> {
         let (mut file, copied) = match self.platform {
             None => return Ok(None),
             Some(Platform::Compose) => {
                 ensure!(self.namespace.is_none() && self.release.is_none(), "--target compose takes --project instead");
-                compose::discover(self.project.as_deref(), copies_credentials && self.credentials.is_none())?
+                compose::discover(self.project.as_deref(), is_for_run && self.credentials.is_none())?
             }
             Some(Platform::Kubernetes) => {
                 ensure!(self.project.is_none(), "--target kubernetes takes --namespace and --release instead of --project");
@@ -99,6 +102,9 @@ impl Target {
         file.tls_dir = folder.map(std::path::absolute).transpose()?;
         if file.tls_dir.is_none() {
             file.nodes.iter_mut().for_each(|node| node.tls_name = None);
+        }
+        if is_for_run && self.platform == Some(Platform::Kubernetes) {
+            take_reported_ids(&mut file)?;
         }
         file.nodes.sort_by_key(|node| node.id);
         Ok(Some(Discovered { text: toml::to_string(&file)?, leftovers: file.leftovers, _copied: copied }))
@@ -129,6 +135,19 @@ impl File {
     fn add_command(&mut self, name: &'static str, words: impl IntoIterator<Item = impl Into<String>>) {
         self.commands.insert(name, words.into_iter().map(Into::into).collect());
     }
+}
+
+/// A node that replaced another has its pod's name, but a new id. The commands name only pods, so
+/// they stay the same.
+fn take_reported_ids(file: &mut File) -> anyhow::Result<()> {
+    let assumed = ClusterFile::parse(toml::to_string(file)?, Path::new("."))?;
+    let reported = tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(reported_ids(&assumed));
+    // A node that does not respond keeps a free id, under which the health check reports it.
+    let mut free = (1..).filter(|id| !reported.contains(&Some(*id)));
+    for (node, id) in file.nodes.iter_mut().zip(&reported) {
+        node.id = id.or_else(|| free.next()).context("no id is free")?;
+    }
+    Ok(())
 }
 
 /// Escapes text for a command, in which braces mark placeholders.
