@@ -259,14 +259,14 @@ impl Phases<'_> {
         // call that is absent never took effect.
         wait_out_abandoned_calls(self.market).await;
         aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
-        self.settle(aftermath).await.map(|()| None)
+        self.settle(epoch_ms, aftermath).await.map(|()| None)
     }
 
     /// Resolves what the traffic left open, and waits for the replicas.
-    async fn settle(&self, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+    async fn settle(&self, epoch_ms: u64, aftermath: &mut RunProblems) -> anyhow::Result<()> {
         let scenario = self.scenario;
         if scenario.traffic.loses_notices() {
-            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, aftermath).await?;
+            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, epoch_ms, aftermath).await?;
         }
         self.enter("ask", Phase::Ask)?;
         resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
