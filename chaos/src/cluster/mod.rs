@@ -19,6 +19,7 @@ mod local;
 mod lost_disk;
 mod member_commands;
 mod node;
+mod origin;
 mod ports;
 mod process_state;
 mod program;
@@ -36,7 +37,7 @@ use crate::history::{LiveFacts, Recorder, RunFolder};
 use crate::host::disk::Disk;
 use crate::host::network::{self, Dialer, Network};
 use crate::host::resources::ControlGroup;
-use crate::host::undo::{ConfirmedCommands, Journal};
+use crate::host::undo::Journal;
 use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole as WireRole};
@@ -53,6 +54,7 @@ use local::{Files, LocalProcess, NodeResources};
 pub use member_commands::MemberCommands;
 use node::Control;
 pub use node::{Clock, Node, NodeUnavailable};
+pub use origin::Nodes;
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 pub(crate) use restore::{RestoreSource, archived_through};
@@ -61,37 +63,6 @@ pub(crate) use restore::{RestoreSource, archived_through};
 pub use crate::aliases::cluster::*;
 
 pub type AdminApi = AdminServiceClient<Channel>;
-
-/// The nodes of a run.
-#[derive(Debug, Clone)]
-pub enum Nodes {
-    /// Started by the drill.
-    Started(Binaries),
-    /// An external cluster, and the path of this tool for its `watchdog` command.
-    Found { file: Box<ClusterFile>, tool: PathBuf },
-}
-
-impl Nodes {
-    /// The undo commands that may be run against these nodes.
-    #[must_use]
-    pub fn confirmed(&self) -> ConfirmedCommands {
-        match self {
-            Self::Started(_) => ConfirmedCommands::default(),
-            Self::Found { file, .. } => file.confirmed(),
-        }
-    }
-
-    /// The version of the node binary, on one line.
-    pub async fn version(&self, cluster: &Cluster) -> String {
-        match self {
-            Self::Started(binaries) => node_version(binaries).await,
-            Self::Found { .. } => {
-                let first = cluster.statuses().await.into_iter().next();
-                first.map_or_else(|| "unknown: no answer".to_owned(), |(_, status)| status.version)
-            }
-        }
-    }
-}
 
 pub struct Cluster {
     nodes: Vec<Node>,

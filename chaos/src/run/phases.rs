@@ -60,16 +60,8 @@ pub(super) async fn run_phases(
 ) -> anyhow::Result<RunEnd> {
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
-    let mut facts = initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
-    // An external cluster's key is stored only once that has proved to be a test cluster.
-    let serial_key = if matches!(options.nodes, Nodes::Found { .. }) { String::new() } else { facts.serial_key.clone() };
-    RunFacts { serial_key, ..facts.clone() }.write(folder).context("writing run.json")?;
-    cluster.form(scenario).await.context("forming the cluster")?;
-    if let Nodes::Found { .. } = options.nodes {
-        // External nodes report their version only now that they have been contacted.
-        facts.versions.insert("stampede".to_owned(), options.nodes.version(cluster).await);
-        facts.write(folder).context("writing run.json")?;
-    }
+    let facts = initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
+    let mut facts = form_cluster(options, cluster, facts, folder).await?;
     if let Some(live) = cluster.live() {
         progress.say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
@@ -124,6 +116,25 @@ pub(super) async fn run_phases(
     ensure!(!market.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
     Ok(RunEnd::Complete(aftermath))
+}
+
+/// Forms the cluster, and writes `run.json`.
+async fn form_cluster(
+    options: &Options,
+    cluster: &Cluster,
+    mut facts: RunFacts,
+    folder: &RunFolder,
+) -> anyhow::Result<RunFacts> {
+    // An external cluster's key is stored only once that has proved to be a test cluster.
+    let serial_key = if matches!(options.nodes, Nodes::Found { .. }) { String::new() } else { facts.serial_key.clone() };
+    RunFacts { serial_key, ..facts.clone() }.write(folder).context("writing run.json")?;
+    cluster.form(&options.scenario).await.context("forming the cluster")?;
+    if let Nodes::Found { .. } = options.nodes {
+        // External nodes report their version only now that they have been contacted.
+        facts.versions.insert("stampede".to_owned(), options.nodes.version(cluster).await);
+        facts.write(folder).context("writing run.json")?;
+    }
+    Ok(facts)
 }
 
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {

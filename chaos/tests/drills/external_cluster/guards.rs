@@ -5,8 +5,7 @@ use std::io::Write as _;
 use super::live::{LiveCluster, scenario};
 use super::*;
 
-const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-leader', at = '100ms', lasts = '50s' }, \
-                        { kind = 'kill-follower', at = '100ms', lasts = '50s' }]\n\
+const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' }]\n\
                         [guards]\nreal_traffic = { lasts = '3s' }\n";
 
 #[track_caller]
