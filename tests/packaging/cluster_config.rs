@@ -100,6 +100,8 @@ fn every_file_has_a_test() {
         // tests/cluster/containers.rs
         "containers",
         "dev-only-serial.key",
+        // tests/cluster/kubernetes
+        "helm",
         "keys.toml",
         // tests/packaging/monitoring
         "monitoring",

@@ -113,8 +113,8 @@ fn compose_files_are_complete_and_match_the_repository() {
     for file in &files {
         assert_eq!(std::fs::read(folder.path().join(file)).unwrap(), std::fs::read(ours.join(file)).unwrap(), "{file}");
     }
-    // These files only build the image from source.
-    let of_the_image = ["Dockerfile", "image.sh"];
+    // These files only build the images from source.
+    let of_the_image = ["Dockerfile", "drill.Dockerfile", "image.sh"];
     let read = files_in(&ours.join("containers")).into_iter().filter(|file| !of_the_image.contains(&file.as_str()));
     let missing: Vec<String> = read.map(|file| format!("containers/{file}")).filter(|file| !files.contains(file)).collect();
     assert_eq!(missing, Vec::<String>::new());

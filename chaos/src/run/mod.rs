@@ -6,6 +6,7 @@
 //! `phases` runs the phases in order, and `settle` holds the steps after the heal. `disaster`
 //! replaces the cluster in the middle of a run.
 
+mod actors;
 mod disaster;
 pub mod drill;
 mod fsync_probe;

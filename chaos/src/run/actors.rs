@@ -1,0 +1,65 @@
+//! The start and stop of the clients that are not buyers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use crate::history::HistoryClosed;
+use crate::scenario::{Scenario, Share};
+use crate::traffic::auditor::Auditor;
+use crate::traffic::clerk::Clerk;
+use crate::traffic::prefill::Prefill;
+use crate::traffic::{Workload, operator};
+
+/// The actors that run alongside the buyers: the operator, the refund clerk, the auditor, and the
+/// client that retries prefilled requests.
+pub(super) struct BackgroundActors {
+    stop: watch::Sender<bool>,
+    operator: JoinHandle<Result<(), HistoryClosed>>,
+    clerk: JoinHandle<Result<(), HistoryClosed>>,
+    auditor: JoinHandle<Result<(), HistoryClosed>>,
+    retrier: JoinHandle<Result<(), HistoryClosed>>,
+}
+
+impl BackgroundActors {
+    pub(super) fn start(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+        let (stop, stopped) = watch::channel(false);
+        let (policy, middle) = (scenario.traffic.policy, scenario.traffic_length() / 2);
+        let operators_market = Arc::clone(market);
+        let operator = tokio::spawn(async move {
+            let Some(policy) = policy else { return Ok(()) };
+            tokio::time::sleep(middle).await;
+            operator::set_policy(&operators_market, &policy).await
+        });
+        let share = scenario.traffic.shares.settle_refund;
+        let clerk = Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
+        let clerk_stopped = stopped.clone();
+        let clerk =
+            tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await } });
+        let retrier = tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
+        let auditor = Auditor::new(market, scenario, seed, epoch_ms);
+        let auditor = tokio::spawn(async move {
+            match auditor {
+                Some(auditor) => auditor.work(stopped).await,
+                None => Ok(()),
+            }
+        });
+        Self { stop, operator, clerk, auditor, retrier }
+    }
+
+    /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
+    /// unknown, and are looked up later.
+    pub(super) async fn stop(self, wait: Duration) -> anyhow::Result<()> {
+        self.stop.send_replace(true);
+        for mut actor in [self.operator, self.clerk, self.auditor, self.retrier] {
+            match tokio::time::timeout(wait, &mut actor).await {
+                Ok(worked) => worked.context("a background actor panicked")??,
+                Err(_) => actor.abort(),
+            }
+        }
+        Ok(())
+    }
+}
