@@ -341,6 +341,9 @@ pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
 
 /// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
 pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
+/// Time for a live cluster to become healthy before a run: an election, and a round of the nodes'
+/// probes of each other.
+pub const HEALTH_WAIT: Duration = Duration::from_secs(10);
 /// Deadline of a call to Prometheus or a Pushgateway.
 pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
 /// Size of their responses. The rules of a large Prometheus take a few megabytes.

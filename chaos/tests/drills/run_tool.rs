@@ -86,10 +86,7 @@ fn unsupported_fault_is_rejected_before_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (file, out) = (folder.path().join("cluster.toml"), folder.path().join("run"));
-    for name in ["serial.key", "midtrans.keys", "xendit.tokens"] {
-        std::fs::write(folder.path().join(name), "07".repeat(32)).unwrap();
-    }
-    let example = include_str!("../../clusters/ssh.toml");
+    let example = &include_str!("../../clusters/ssh.toml").replace("tls_dir =", "# tls_dir =");
     let run = |text: &str, scenario: &str| {
         std::fs::write(&file, text).unwrap();
         tool(&["run", scenario, "--seed", "1", "--out", out.to_str().unwrap(), "--cluster", file.to_str().unwrap()])

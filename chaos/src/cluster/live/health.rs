@@ -5,7 +5,7 @@ use http_body_util::Empty;
 use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{DRILL_IDS, first_status, in_drill, obstacle};
 use crate::client::NodeAddress;
@@ -24,11 +24,23 @@ pub struct Health {
 }
 
 impl Health {
-    /// Asks every node, with reads only.
+    /// Asks every node, with reads only. A live cluster gets a little time to end an election.
     ///
     /// # Errors
     /// No node gives its status.
     pub async fn of(file: &ClusterFile) -> anyhow::Result<Self> {
+        let end = Instant::now() + limits::HEALTH_WAIT;
+        loop {
+            let health = Self::ask(file).await?;
+            if health.problems().is_empty() || health.is_test_cluster() || health.obstacle().is_some() || Instant::now() >= end
+            {
+                return Ok(health);
+            }
+            sleep(limits::GUARD_POLL_INTERVAL).await;
+        }
+    }
+
+    async fn ask(file: &ClusterFile) -> anyhow::Result<Self> {
         let nodes: Vec<_> = file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
         let mut health = Self {
             statuses: Vec::new(),
@@ -87,7 +99,9 @@ impl Health {
             ];
             let flagged =
                 flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, what)| format!("node {} {what}", status.node_id));
-            let told = status.problems.iter().map(|problem| format!("node {}: {}", status.node_id, problem.description));
+            // A note on timing is advice on the configuration, not a failure.
+            let told = status.problems.iter().filter(|problem| problem.cause != "timing");
+            let told = told.map(|problem| format!("node {}: {}", status.node_id, problem.description));
             flagged.chain(told)
         });
         let leaders = self.statuses.iter().filter(|status| status.role() == NodeRole::Leader);

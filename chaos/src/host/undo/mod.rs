@@ -166,6 +166,9 @@ pub fn heal(folder: &Path, quiet: Duration, confirmed: &ConfirmedCommands) -> an
 }
 
 fn heal_once(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Healed> {
+    // The tool and its watchdog heal at the same time, and no command may run twice.
+    let turn = std::fs::File::open(folder)?;
+    turn.lock()?;
     let mut healed = Healed::default();
     let mut undos = pending(folder)?;
     // Include processes that the tool was killed too early to record.
