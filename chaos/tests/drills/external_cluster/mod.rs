@@ -277,7 +277,7 @@ fn external_cluster_is_drilled_and_keeps_running() {
     }
     assert_eq!((started, ready, exited), (4, 4, 1), "three were found, and one was killed and started again");
 
-    let again = found.run(["6s", "2s"], "again").args(["--confirm", "found"]).output().unwrap();
+    let again = found.run(["6s", "2s"], "again").args(["--confirm", "drill"]).output().unwrap();
     assert_eq!(verdict::broken(&found.root.join("again")), Vec::<String>::new(), "{}", text(&again));
     let live = RunFacts::read(&RunFolder::open(&found.root.join("again")).unwrap()).unwrap();
     assert!(facts.live.is_none() && facts.serial_key == "5a".repeat(32), "an unformed cluster is drilled in its real ledger");
