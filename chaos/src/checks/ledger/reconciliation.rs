@@ -3,7 +3,7 @@
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
 //! and none is paid out twice. After a restore, a payment or a refund of the lost history may be
-//! missing. [`super::returns`] compares the fees and the reversals.
+//! missing. `returns` compares the fees and the reversals.
 
 use std::cell::LazyCell;
 
