@@ -37,7 +37,9 @@ impl Drop for OneNode {
             let mut node_log = Command::new("docker");
             node_log.args(["logs", &self.name]);
             let pod_logs = "kubectl logs --selector app.kubernetes.io/name --all-containers --prefix --tail 20";
-            for mut command in [node_log, self.command("kubectl get pods,events"), self.command(pod_logs)] {
+            let warnings = "kubectl get events --field-selector reason=FailedScheduling";
+            let lines = ["kubectl get pods,pvc", warnings, "kubectl get events", pod_logs];
+            for mut command in lines.map(|line| self.command(line)).into_iter().chain([node_log]) {
                 eprintln!("{}", printed(&command.output().unwrap()));
             }
         }
