@@ -17,6 +17,14 @@ pub(crate) mod domain_invariants {
 }
 
 pub(crate) mod limits {
+    // These no longer limit anything.
+    pub const LEDGER_BLOCK_CACHE_BYTES: usize = 128 * 1024 * 1024;
+    pub const LEDGER_WRITE_BUFFERS: i32 = 3;
+    pub const LEDGER_WRITE_BUFFER_BLOOM_SHARE: f64 = 0.05;
+    pub const RECENT_GATEWAYS_MAX: usize = 8;
+    pub const RECENT_ORDERS_MAX: usize = 32_768;
+    pub const RECENT_PAYMENTS_MAX: usize = 32_768;
+
     pub use crate::limits::ACCEPT_BACKOFF as ACCEPT_PAUSE;
     pub use crate::limits::APPEND_TIMEOUT as APPEND_ANSWER_WITHIN;
     pub use crate::limits::CALL_BODY_TIMEOUT as CALL_BODY_WITHIN;

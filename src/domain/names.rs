@@ -199,6 +199,11 @@ impl SeriesCode {
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("checked to be ASCII when made")
     }
+
+    #[must_use]
+    pub const fn as_bytes(&self) -> &[u8; 3] {
+        &self.0
+    }
 }
 
 impl fmt::Display for SeriesCode {

@@ -57,9 +57,10 @@ impl SerialKey {
     }
 
     fn tag(&self, series: SeriesCode, number: StampNumber) -> [u8; TAG_CHARS] {
-        let mut hasher = blake3::Hasher::new_keyed(&self.0);
-        hasher.update(series.as_str().as_bytes()).update(&number.get().to_be_bytes());
-        let [a, b, c, d, e, f, ..] = *hasher.finalize().as_bytes();
+        let mut stamp = [0; SERIES_CHARS + 8];
+        stamp[..SERIES_CHARS].copy_from_slice(series.as_bytes());
+        stamp[SERIES_CHARS..].copy_from_slice(&number.get().to_be_bytes());
+        let [a, b, c, d, e, f, ..] = *blake3::keyed_hash(&self.0, &stamp).as_bytes();
         // 48 bits without the last three are the first 45.
         base32(u64::from_be_bytes([0, 0, a, b, c, d, e, f]) >> 3)
     }
@@ -102,7 +103,7 @@ pub enum Forged {
 #[must_use]
 pub fn encode(key: &SerialKey, series: SeriesCode, number: StampNumber) -> SerialCode {
     let mut code = [0; CODE_CHARS];
-    code[..SERIES_CHARS].copy_from_slice(series.as_str().as_bytes());
+    code[..SERIES_CHARS].copy_from_slice(series.as_bytes());
     code[SERIES_CHARS..][..NUMBER_CHARS].copy_from_slice(&base32(number.get()));
     code[SERIES_CHARS + NUMBER_CHARS..][..TAG_CHARS].copy_from_slice(&key.tag(series, number));
     code[CHECK_AT] = check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");

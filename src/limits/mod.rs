@@ -6,6 +6,7 @@
 mod backup;
 mod consensus;
 mod format;
+mod memory;
 mod operations;
 mod storage;
 mod transport;
@@ -13,6 +14,7 @@ mod transport;
 pub use backup::*;
 pub use consensus::*;
 pub use format::*;
+pub use memory::MemoryBudget;
 pub use operations::*;
 pub use storage::*;
 pub use transport::*;

@@ -34,7 +34,9 @@ pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval of the check for series that were opened with a different serial key. A node with the
 /// wrong key may report ready for this long after it applies the first such series.
 pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval of the check that logs when peers become unreachable or return.
+/// Interval of the check that logs changes of status, such as a peer that becomes unreachable.
+pub const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval of the checks that call the peers.
 pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 // Peer probes and timing

@@ -12,11 +12,14 @@ pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The longest damaged end of the log that counts as one torn write: a full group commit, and a
 /// last append of the same size. Anything longer is corruption.
 pub const LOG_TORN_BYTES_MAX: usize = 2 * LOG_GROUP_BYTES_MAX;
-/// Size and number of the log's memtables.
+/// Entries of this size or more are stored in blob files. For smaller ones, the reference and the
+/// blob's header would cost more than compaction does.
+pub const LOG_BLOB_BYTES_MIN: u64 = 256;
+/// Largest size and number of the log's memtables.
 pub const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
 pub const LOG_WRITE_BUFFERS: i32 = 3;
-/// The log's block cache. It is small because consensus keeps the tail in memory and reads are
-/// rare.
+/// The log's largest block cache. It is small because consensus keeps the tail in memory and reads
+/// are rare.
 pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// One flush and two compactions. The stores share their background threads, and shutdown waits for
 /// a log compaction to end, so that must never queue behind a ledger compaction.
@@ -27,18 +30,32 @@ pub const LOG_BACKGROUND_JOBS: i32 = 3;
 /// Jobs queued for the ledger thread. Each caller waits for its result, so there are never more
 /// jobs than callers.
 pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
-/// Size and number of the memtables of one ledger generation. Two generations are open during a
-/// snapshot install. All nodes flush at the same entry, and a CPU-starved node would take longer to
-/// flush a larger memtable than its clients can wait.
-pub const LEDGER_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
-pub const LEDGER_WRITE_BUFFERS: i32 = 3;
-/// The block cache of one ledger generation, which also holds index blocks and Bloom filters.
-pub const LEDGER_BLOCK_CACHE_BYTES: usize = 128 * 1024 * 1024;
-/// Level-0 files that trigger a compaction. RocksDB also compacts when they total 256 MiB. Each
-/// compaction rewrites a whole level, which favours a high value, but each look-up of an uncached
-/// id probes every file's filter. Full memtables reach both triggers at about the same time, and
-/// this one keeps the small files that snapshots flush from piling up.
-pub const LEDGER_COMPACTION_FILES: i32 = 8;
+/// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
+/// heartbeats do not wait for them.
+pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
+/// Largest size of each of the ledger's two write buffers. It bounds the replay after a crash.
+pub const LEDGER_WRITE_BUFFER_BYTES: usize = 128 * 1024 * 1024;
+/// How often the ledger thread checks for a finished flush and for a failed compaction.
+pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The longest time that an apply stays only in memory. It bounds what `stampede recover` misses if
+/// a survivor's log is damaged. Each flush adds several files, however little it writes.
+pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
+/// How often a flush checks whether a write stall has ended.
+pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The longest delay of one flush while RocksDB throttles writes. Clients may be waiting behind it.
+pub const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
+/// Bytes per read when a flushed file is loaded into the page cache.
+pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
+/// The block cache of a database that is opened for one scan.
+pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
+/// Table files above which small ones are merged. Each stays open, and a common limit is 1,024.
+pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
+/// Neighbours that are worth merging even if the result is still small.
+pub const LEDGER_MERGE_FILES_MIN: usize = 32;
+/// Level-0 files that trigger a compaction: about eight flushes. Each compaction rewrites a table's
+/// part of the next level, which favours a high value, but each look-up of a random id probes the
+/// filters of all its table's files.
+pub const LEDGER_COMPACTION_FILES: i32 = 24;
 /// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
 pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 4 * LEDGER_COMPACTION_FILES;
 /// Level-0 files at which RocksDB stops the ledger's writes.
@@ -46,22 +63,18 @@ pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
 /// Target size of a compacted table file. It is large because each file stays open and a ledger
 /// never shrinks.
 pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
-/// Age at which a bottommost file is compacted just to drop the old versions that readers pinned
-/// when it was written. Without a delay, that compaction runs in the middle of a rush and takes a
-/// CPU-starved node longer than the preceding flush. With a delay of a full day it could hit the
-/// next day's rush.
-pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration = Duration::from_secs(12 * 60 * 60);
-/// Fraction of a memtable used for its Bloom filter. Most look-ups are for new ids.
-pub const LEDGER_WRITE_BUFFER_BLOOM_SHARE: f64 = 0.05;
+/// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers: in
+/// effect never. It would rewrite every flushed file, and the next backup would copy it again.
+pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Gives a false-positive rate of about 1 %, each of which costs a block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
-/// Orders with the highest ids that the ledger thread caches: a few seconds of full load, which is
-/// more than the clock skew between portals. At 500 bytes each, 16 MiB.
-pub const RECENT_ORDERS_MAX: usize = 32_768;
-/// Payment ids cached per gateway, likewise. At 150 bytes each, 5 MiB.
-pub const RECENT_PAYMENTS_MAX: usize = 32_768;
-/// Gateways whose payment ids are cached. The payments of any others are read from the database.
-pub const RECENT_GATEWAYS_MAX: usize = 8;
+/// Empty key ranges remembered for each table: one for each source of time-ordered ids.
+pub const EMPTY_RANGES_MAX: usize = 8;
+/// Look-ups of new keys for each further range that is sought. A seek costs about ten look-ups, and
+/// gains nothing for a random id.
+pub const MISSES_PER_EMPTY_RANGE: usize = 1_024;
+/// Initial capacity for encoding an order or a payment.
+pub const RECORD_BYTES_TYPICAL: usize = 192;
 /// Refunds read per page when a ledger totals its refunds due, as it opens and before it serves.
 /// Each takes under 300 bytes.
 pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
@@ -70,6 +83,8 @@ pub const RECENT_DIGESTS_MAX: usize = 4_096;
 
 // Both stores
 
+/// The default of `node.storage_memory`.
+pub const STORAGE_MEMORY_BYTES: usize = 256 * 1024 * 1024;
 /// Bytes after which RocksDB starts writeback of a file. Otherwise a log sync could wait behind a
 /// whole flushed memtable that is still dirty in the page cache.
 pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
@@ -92,6 +107,3 @@ pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 128 MiB each, this is far more than any ledger needs.
 pub const SNAPSHOT_FILES_MAX: usize = 10_000;
-/// Drill ledgers whose series and newest records the ledger thread keeps in memory: the running
-/// drill, and the earlier ones whose requests it retries.
-pub const RESIDENT_DRILLS_MAX: usize = 4;

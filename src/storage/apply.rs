@@ -34,20 +34,28 @@ pub fn apply_entry<V: LedgerView>(
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<AppliedEntry, V::Error> {
-    apply_entry_to_stored(overlay, meta, entry, |_| None)
+    let DecidedEntry { replies, edits, audit } = decide_entry(overlay, meta, entry)?;
+    let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
+    for (edit, new) in edits.iter().zip(&records) {
+        let old = edit.before.as_ref().filter(|before| is_stored(before)).map(|before| EncodedRecord::of(before).value);
+        meta.digest.replace(&new.key, old.as_deref(), &new.value);
+    }
+    Ok(AppliedEntry { replies, edits, records, audit })
 }
 
-/// Like [`apply_entry`], for a ledger on disk. `take_stored` returns the bytes that a changed key
-/// has there, or `None` if this program encoded them.
-///
-/// The digest must lose exactly the bytes that it gained. Those of another version may differ from
-/// this one's encoding of the same record, for example by a field that it does not know.
-pub(super) fn apply_entry_to_stored<V: LedgerView>(
+/// An [`AppliedEntry`] whose records are not encoded yet.
+pub(super) struct DecidedEntry {
+    pub(super) replies: Vec<Reply>,
+    pub(super) edits: Vec<Edit>,
+    pub(super) audit: EncodedRecord,
+}
+
+/// Like [`apply_entry`], but the caller must update the digest with the edits.
+pub(super) fn decide_entry<V: LedgerView>(
     overlay: &mut Overlay<'_, V>,
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
-    mut take_stored: impl FnMut(&[u8]) -> Option<Vec<u8>>,
-) -> Result<AppliedEntry, V::Error> {
+) -> Result<DecidedEntry, V::Error> {
     let (mut replies, mut expired, mut cluster_outcome) = (Vec::new(), Vec::new(), None);
     match &entry.body {
         EntryBody::Blank => {}
@@ -69,14 +77,6 @@ pub(super) fn apply_entry_to_stored<V: LedgerView>(
     }
     meta.applied = Some(entry.position);
     let edits = overlay.take_edits();
-    let mut records = Vec::with_capacity(edits.len());
-    for edit in &edits {
-        let new = EncodedRecord::of(&edit.after);
-        let before = edit.before.as_ref().filter(|before| is_stored(before));
-        let old = before.map(|before| take_stored(&new.key).unwrap_or_else(|| EncodedRecord::of(before).value));
-        meta.digest.replace(&new.key, old.as_deref(), &new.value);
-        records.push(new);
-    }
     let ledger_time = overlay.totals()?.ledger_time;
     let body = match &entry.body {
         EntryBody::Blank => AuditBodyRef::Blank,
@@ -93,7 +93,7 @@ pub(super) fn apply_entry_to_stored<V: LedgerView>(
     let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
-    Ok(AppliedEntry { replies, edits, records, audit })
+    Ok(DecidedEntry { replies, edits, audit })
 }
 
 /// The offset of an `ExpireOrders` command, and the orders that it expired.

@@ -11,7 +11,7 @@
 pub const VARIABLE: &str = "STAMPEDE_CRASH_POINT";
 
 /// All crash points. The test iterates over them, so each must have an expected outcome.
-pub const POINTS: [&str; 24] = [
+pub const POINTS: [&str; 26] = [
     "data_dir.create.after_log",
     "ledger.create.before_current",
     "data_dir.create.before_identity",
@@ -27,6 +27,8 @@ pub const POINTS: [&str; 24] = [
     "ledger.apply.before_write",
     "ledger.apply.before_answer",
     "ledger.apply.joint",
+    "ledger.flush.before_ingest",
+    "ledger.flush.after_ingest",
     "snapshot.build.before_manifest",
     "snapshot.build.before_rename",
     "snapshot.build.after_rename",

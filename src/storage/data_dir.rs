@@ -32,7 +32,7 @@ use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
-use super::{DiskStats, LedgerMeta, LedgerStore, LogState, RocksLedger, RocksLog, StorageError, crash_point};
+use super::{DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, RocksLedger, RocksLog, StorageError, crash_point};
 use crate::domain::FeatureLevel;
 pub use crate::proto::storage::NodeIdentity;
 
@@ -227,23 +227,31 @@ impl DataDir {
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
     pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
-        let (log, ledger) = (self.open_log()?, self.open_ledger()?);
+        self.open_stores_with_memory(MemoryBudget::default())
+    }
+
+    /// Like [`Self::open_stores`], with `memory` for their caches and write buffers.
+    ///
+    /// # Errors
+    /// As [`Self::open_stores`].
+    pub fn open_stores_with_memory(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), StorageError> {
+        let (log, ledger) = (self.open_log(memory)?, self.open_ledger(memory)?);
         check_no_gap(&log.read_state()?, &ledger.meta())?;
         Ok((log, ledger))
     }
 
-    pub(super) fn open_log(&self) -> Result<RocksLog, StorageError> {
+    pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, StorageError> {
         self.require_file("log/CURRENT")?;
         // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
         if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
             return Err(self.missing_part_error("write-ahead log in log/"));
         }
-        RocksLog::open(&self.log_path())
+        RocksLog::open_with_memory(&self.log_path(), memory)
     }
 
-    pub(super) fn open_ledger(&self) -> Result<RocksLedger, StorageError> {
+    pub(super) fn open_ledger(&self, memory: MemoryBudget) -> Result<RocksLedger, StorageError> {
         self.require_file("ledger/CURRENT")?;
-        let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
+        let ledger = RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), memory)?;
         // A ledger that was put here offline may be of a higher level than the directory.
         let level = ledger.meta().cluster.level;
         check_format(&self.ledger_path().display().to_string(), format_of(level))?;
@@ -271,7 +279,7 @@ fn reject_unfinished_restore(path: &Path) -> Result<(), StorageError> {
 /// Checks that no entries are missing between the ledger and the start of the log.
 ///
 /// Consensus does not check this, and would silently skip the missing entries. A ledger that is
-/// ahead of its log is not a gap, because RocksDB syncs what it recovers when it opens.
+/// ahead of its log is not a gap, because all that it opens with is on disk.
 ///
 /// # Errors
 /// [`StorageError::Unusable`] names both indexes.

@@ -22,13 +22,13 @@
 
 use super::codec::{
     encode_correction, encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping,
-    encode_totals,
+    encode_totals, write_order, write_payment,
 };
 use super::{AuditHash, StateDigest, keys};
 use crate::domain::Change;
 
 /// A record in its stored form.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EncodedRecord {
     pub key: Vec<u8>,
     /// Empty if the record is removed. No record has an empty encoding.
@@ -59,15 +59,39 @@ impl EncodedRecord {
             Change::RefundRemoved(name) => Self { key: keys::refund(name), value: Vec::new() },
         }
     }
+
+    /// Replaces this record. Orders and payments reuse the memory of its value.
+    pub(super) fn encode(&mut self, change: &Change) {
+        self.value.clear();
+        match change {
+            Change::Order(order) => {
+                self.key = keys::order(order.id);
+                write_order(&mut self.value, order);
+            }
+            Change::Payment(payment) => {
+                self.key = keys::payment(&payment.name);
+                write_payment(&mut self.value, payment);
+            }
+            other => *self = Self::of(other),
+        }
+    }
 }
 
 fn record_hash(key: &[u8], value: &[u8]) -> [u64; 4] {
-    let mut hasher = blake3::Hasher::new();
     // The length prefix makes the boundary between key and value unambiguous.
-    hasher.update(&(key.len() as u64).to_le_bytes());
-    hasher.update(key);
-    hasher.update(value);
-    StateDigest::from_bytes(*hasher.finalize().as_bytes()).0
+    let prefix = (key.len() as u64).to_le_bytes();
+    // Most records are short, and hashing them in one piece is cheaper.
+    let hash = match [0; 256].get_mut(..prefix.len() + key.len() + value.len()) {
+        Some(joined) => {
+            let (head, tail) = joined.split_at_mut(prefix.len() + key.len());
+            head[..prefix.len()].copy_from_slice(&prefix);
+            head[prefix.len()..].copy_from_slice(key);
+            tail.copy_from_slice(value);
+            blake3::hash(joined)
+        }
+        None => blake3::Hasher::new().update(&prefix).update(key).update(value).finalize(),
+    };
+    StateDigest::from_bytes(*hash.as_bytes()).0
 }
 
 impl StateDigest {

@@ -1,9 +1,7 @@
 //! Key layout of the log and ledger stores.
 //!
-//! Each store is a single key space in which the first byte of a key names its table. Column
-//! families are not used: each has its own write buffers and is flushed separately, so after a
-//! power cut they can be at different points of an unsynced write-ahead log. A single key space can
-//! lose only its newest writes, in all tables alike. It also has a single bound on write buffers.
+//! Each store is a single key space in which the first byte of a key names its table. The
+//! ledger keeps each table in files of its own, so it needs no column families.
 //!
 //! Numbers are big-endian, so keys sort in numeric order. Strings are ASCII, and either come last
 //! or are followed by a byte that no name contains. `tests/storage/golden.rs` freezes the layout.
@@ -12,6 +10,7 @@
 //! log     00 name                       vote, committed, purged
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
+//!         00 "accounts"                 log index(8) up to which table 11 is complete
 //!         01                            TotalsRecord
 //!         02 code(3)                    SeriesRecord
 //!         03 order id(16)               OrderRecord
@@ -28,12 +27,13 @@
 //!         0e gateway 2f alias           payment id: index of payment aliases
 //!         0f drill id(8) key            a record or index entry of a drill's ledger
 //!         10 drill id(8)                empty: index of drills that have unpaid orders
+//!         11 account 2f order id(16)    empty: index of orders, by account
 //! ```
 
 use super::StorageError;
 use super::codec::corrupt;
 use crate::domain::{
-    DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+    AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
 };
 
 pub const LOG_VOTE: &[u8] = b"\x00vote";
@@ -63,9 +63,20 @@ pub enum Table {
     Aliases = 14,
     Drills = 15,
     UnpaidDrills = 16,
+    Accounts = 17,
+}
+
+pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
+
+/// Returns whether single keys are read from the table with this tag. The others are read only by
+/// range, and need neither a hash table nor a Bloom filter.
+pub(super) fn has_look_ups(tag: u8) -> bool {
+    [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit, Table::Accounts].iter().all(|table| *table as u8 != tag)
 }
 
 impl Table {
+    pub(super) const LAST: Self = Self::Accounts;
+
     /// The inclusive lower bound of the table's keys.
     #[must_use]
     pub const fn start(self) -> [u8; 1] {
@@ -93,12 +104,29 @@ pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
 pub const TOTALS: [u8; 1] = Table::Totals.start();
+pub(super) const ACCOUNTS_INDEXED_THROUGH: &[u8] = b"\x00accounts";
 
-fn tagged(table: Table, parts: &[&[u8]]) -> Vec<u8> {
+#[inline]
+fn tagged<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Vec<u8> {
     let mut key = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
     key.push(table as u8);
     parts.iter().for_each(|part| key.extend_from_slice(part));
     key
+}
+
+/// The lowest key above `key`.
+pub(super) fn successor(key: &[u8]) -> Vec<u8> {
+    [key, &[0]].concat()
+}
+
+pub(super) fn account_order(account: &AccountId, id: OrderId) -> Vec<u8> {
+    tagged(Table::Accounts, &[account.as_str().as_bytes(), b"/", id.as_bytes()])
+}
+
+/// Returns the half-open range of one account's keys in the index.
+pub(super) fn orders_of(account: &AccountId) -> (Vec<u8>, Vec<u8>) {
+    let bounded = |separator: u8| tagged(Table::Accounts, &[account.as_str().as_bytes(), &[separator]]);
+    (bounded(b'/'), bounded(b'/' + 1))
 }
 
 /// The bytes before the keys of a drill's ledger.
@@ -129,7 +157,7 @@ pub fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
 
 #[must_use]
 pub fn series(code: SeriesCode) -> Vec<u8> {
-    tagged(Table::Series, &[code.as_str().as_bytes()])
+    tagged(Table::Series, &[code.as_bytes()])
 }
 
 #[must_use]
@@ -220,7 +248,7 @@ pub fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> 
 
 #[must_use]
 pub fn holder(series: SeriesCode, first: StampNumber) -> Vec<u8> {
-    tagged(Table::Holders, &[series.as_str().as_bytes(), &first.get().to_be_bytes()])
+    tagged(Table::Holders, &[series.as_bytes(), &first.get().to_be_bytes()])
 }
 
 #[must_use]
@@ -230,7 +258,7 @@ pub fn refund_due(due: Place) -> Vec<u8> {
 
 #[must_use]
 pub fn document(series: SeriesCode, number: StampNumber) -> Vec<u8> {
-    tagged(Table::Documents, &[series.as_str().as_bytes(), &number.get().to_be_bytes()])
+    tagged(Table::Documents, &[series.as_bytes(), &number.get().to_be_bytes()])
 }
 
 #[must_use]

@@ -1,7 +1,7 @@
 //! Persistent storage of the Raft log and the ledger, on RocksDB.
 //!
 //! The data directory has two stores, each a separate RocksDB. The *log* (`log/`) syncs every write
-//! before acknowledging it. The *ledger* (`ledger/`) writes one batch per apply and does not sync.
+//! before acknowledging it. The *ledger* (`ledger/`) buffers its writes, and flushes them later.
 //! Applies lost in a crash are replayed from the log, which is never purged beyond a durable
 //! snapshot.
 //!
@@ -45,6 +45,7 @@ pub use log::RocksLog;
 pub use stats::{DiskStats, StoreStats};
 
 use crate::domain::{Command, DrillId, FeatureLevel, LedgerTime, LedgerView, Reply};
+pub use crate::limits::MemoryBudget;
 use crate::proto::storage::MemberNode;
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
 

@@ -12,7 +12,7 @@ use super::files::{io, rocks};
 /// Point-in-time statistics of the log store or the ledger store.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct StoreStats {
-    /// Bytes of all table files, including those that only old readers still pin.
+    /// Bytes of all table and blob files, including those that only old readers still pin.
     pub tables_bytes: u64,
     /// Bytes in memtables that are not yet flushed.
     pub memtables_bytes: u64,
@@ -46,8 +46,9 @@ impl StoreStats {
             // throttling.
             Ok::<_, StorageError>(value.unwrap_or_default())
         };
+        let blobs_bytes = db.property_int_value("rocksdb.total-blob-file-size").map_err(rocks("read storage statistics"))?;
         Ok(Self {
-            tables_bytes: get(properties::TOTAL_SST_FILES_SIZE)?,
+            tables_bytes: get(properties::TOTAL_SST_FILES_SIZE)? + blobs_bytes.unwrap_or_default(),
             memtables_bytes: get(properties::CUR_SIZE_ALL_MEM_TABLES)?,
             memtables_waiting: get(properties::NUM_IMMUTABLE_MEM_TABLE)?,
             pending_compaction_bytes: get(properties::ESTIMATE_PENDING_COMPACTION_BYTES)?,

@@ -44,6 +44,10 @@ async fn child() {
         "log" if point.starts_with("log.truncate") => write(&log, LogWrite::Truncate { from_index: 3 }).unwrap(),
         "log" => write(&log, LogWrite::Purge { through: position(2) }).unwrap(),
         "ledger" if point == "ledger.apply.joint" => drop(ledger.apply(vec![joint()]).await.unwrap()),
+        // This entry changes no token, so it stays in the write buffer.
+        "ledger" if point == "ledger.apply.before_answer" => {
+            drop(ledger.apply(entries(1, AFTER as u64)[BEFORE..=BEFORE].to_vec()).await)
+        }
         "ledger" => drop(ledger.apply(entries(1, AFTER as u64)[BEFORE..].to_vec()).await.unwrap()),
         "snapshot" if point.starts_with("snapshot.build") => drop(ledger.build_snapshot().await.unwrap()),
         "snapshot" if point.starts_with("snapshot.remove") => outdate_a_snapshot(&ledger).await,
@@ -137,9 +141,11 @@ async fn every_crash_point_recovers() {
             "log.truncate.before_done" => log_holds(dir, 0..3).await,
             "log.purge.before_write" => log_holds(dir, 0..5).await,
             "log.purge.before_done" => log_holds(dir, 3..5).await,
-            "ledger.apply.before_write" => ledger_holds(dir, BEFORE, &[]).await,
+            "ledger.apply.before_write" | "ledger.apply.before_answer" | "ledger.flush.before_ingest" => {
+                ledger_holds(dir, BEFORE, &[]).await
+            }
             "ledger.apply.joint" => is_joint_still(dir).await,
-            "ledger.apply.before_answer" => ledger_holds(dir, AFTER, &[]).await,
+            "ledger.flush.after_ingest" => ledger_holds(dir, AFTER, &[]).await,
             "snapshot.build.before_manifest" | "snapshot.build.before_rename" => ledger_holds(dir, BEFORE, &[]).await,
             "snapshot.build.after_rename" => ledger_holds(dir, BEFORE, &[BEFORE]).await,
             "snapshot.remove.after_rename" => {

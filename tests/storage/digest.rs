@@ -2,22 +2,20 @@
 
 use std::path::Path;
 
-use rocksdb::{DB, DBCompressionType, IteratorMode, Options};
+use rocksdb::IteratorMode;
 use stampede::storage::codec::{decode_meta, encode_meta};
 use stampede::storage::keys::{self, Table};
 use stampede::storage::{LedgerStore, RocksLedger};
 use tokio_stream::StreamExt;
 
-use crate::support::{Twin, assert_sound, entries, open_ledger};
+use crate::support::{Twin, assert_sound, entries, open_database, open_ledger};
 
 /// Field 1000 with the value 1.
 const UNKNOWN_FIELD: [u8; 3] = [0xc0, 0x3e, 0x01];
 
 /// Appends an unknown field to every record, and updates the digest as its writer would have.
 fn add_unknown_fields(dir: &Path) {
-    let mut options = Options::default();
-    options.set_compression_type(DBCompressionType::None);
-    let db = DB::open(&options, dir.join("ledger/1")).unwrap();
+    let db = open_database(dir);
     let mut meta = decode_meta(&db.get(keys::META).unwrap().unwrap()).unwrap();
     let records = db.iterator(IteratorMode::Start).map(Result::unwrap);
     for (key, old) in records.filter(|(key, _)| (Table::Totals as u8..=Table::Policies as u8).contains(&key[0])) {

@@ -17,7 +17,7 @@ use crate::support::{
     payment_name, place_order, position, quantity_of, series_code, settle_refund, write,
 };
 
-fn contents(ledger: &RocksLedger) -> MemoryLedger {
+pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
     let scan = ledger.scan();
     let mut all = vec![Change::Totals(scan.totals().unwrap())];
     scan.visit(|record| {
@@ -28,7 +28,7 @@ fn contents(ledger: &RocksLedger) -> MemoryLedger {
     all.into_iter().collect()
 }
 
-fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, twin: &Twin) {
+pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, twin: &Twin) {
     let Ok(totals) = twin.ledger.totals();
     assert_eq!(disk.totals().unwrap(), totals);
     let Ok(first) = twin.ledger.first_series();
@@ -234,52 +234,37 @@ async fn recent_digests_are_bounded() {
     assert_eq!((digests.len(), digests[0].0), (limits::RECENT_DIGESTS_MAX, 10));
 }
 
-/// The ledger's own write-ahead log is not synced: it may end anywhere.
 #[tokio::test]
 async fn applies_lost_in_power_cut_are_replayed_from_log() {
-    let all = entries(7, 60);
-    let mut found = Vec::new();
-    for quarters in 0..=4 {
-        let dir = tempfile::tempdir().unwrap();
-        let data = DataDir::open(dir.path(), 1).unwrap();
-        let (log, ledger) = data.open_stores().unwrap();
-        let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
-            index,
-            bytes: codec::encode_entry(&entry.position, &entry.body),
-        };
-        write(&log, LogWrite::Append((0..).zip(&all).map(record).collect())).unwrap();
-        for entry in &all {
-            ledger.apply(vec![entry.clone()]).await.unwrap();
-        }
-        drop((log, ledger));
-        let written = files_with(&dir.path().join("ledger/1"), "log").pop().unwrap();
-        let file = std::fs::OpenOptions::new().write(true).open(written).unwrap();
-        file.set_len(file.metadata().unwrap().len() * quarters / 4).unwrap();
+    let (dir, after_cut, all) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), entries(7, 57));
+    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let record =
+        |(index, entry): (u64, &CommittedEntry)| LogRecord { index, bytes: codec::encode_entry(&entry.position, &entry.body) };
+    write(&log, LogWrite::Append((0..).zip(&all).map(record).collect())).unwrap();
+    ledger.apply(all[..50].to_vec()).await.unwrap();
+    ledger.flush().await.unwrap();
+    ledger.apply(all[50..].to_vec()).await.unwrap();
+    assert!(
+        std::process::Command::new("cp").arg("-R").arg(dir.path().join(".")).arg(after_cut.path()).status().unwrap().success()
+    );
 
-        let (log, ledger) = data.open_stores().unwrap();
-        let kept = ledger.meta().applied.map_or(0, |applied| applied.index + 1);
-        found.push(kept);
-        assert_eq!(ledger.meta(), Twin::of(&all[..usize::try_from(kept).unwrap()]).meta);
-        assert_sound(&ledger);
-        for record in log.read(kept..60).await.unwrap() {
-            ledger.apply(vec![codec::decode_entry(&record.bytes).unwrap()]).await.unwrap();
-        }
-        assert_eq!(ledger.meta(), Twin::of(&all).meta);
-        assert_sound(&ledger);
+    let (log, ledger) = DataDir::open(after_cut.path(), 1).unwrap().open_stores().unwrap();
+    assert_eq!(ledger.meta(), Twin::of(&all[..50]).meta);
+    assert_sound(&ledger);
+    for record in log.read(50..57).await.unwrap() {
+        ledger.apply(vec![codec::decode_entry(&record.bytes).unwrap()]).await.unwrap();
     }
-    assert!(found.is_sorted_by(|less, more| less < more) && found[0] == 0 && found[4] == 60, "{found:?}");
+    assert_eq!(ledger.meta(), Twin::of(&all).meta);
+    assert_sound(&ledger);
 }
 
 #[tokio::test]
 async fn corrupt_table_is_reported_as_corruption() {
     let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
-    ledger.apply(entries(1, 400)).await.unwrap();
-    ledger.build_snapshot().await.unwrap();
-    drop(ledger);
+    open_ledger(dir.path()).unwrap().apply(entries(1, 400)).await.unwrap();
     let tables = files_with(&dir.path().join("ledger/1"), "sst");
-    // The first block has the metadata, which is read on open. Later blocks are read on demand.
-    flip(&tables[0], 1, 3);
+    // The first file has the metadata, which is read on open. The orders are read on demand.
+    flip(&tables[1], 1, 3);
     let damage = open_ledger(dir.path()).unwrap().scan().digest().unwrap_err();
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
     flip(&tables[0], 0, 1);
@@ -287,29 +272,27 @@ async fn corrupt_table_is_reported_as_corruption() {
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
 }
 
-/// RocksDB compacts in the background, and reports what it finds to the next write.
+/// RocksDB compacts in the background, and the next apply reports what it finds.
 #[tokio::test]
 async fn corruption_found_by_compaction_is_reported_as_corruption() {
-    const WRITES_MAX: u64 = 1_000_000;
+    const WRITES_MAX: u64 = 3_000;
     let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
-    ledger.apply(entries(1, 400)).await.unwrap();
-    let last = ledger.build_snapshot().await.unwrap().0.applied.unwrap().index;
-    drop(ledger);
-    flip(&files_with(&dir.path().join("ledger/1"), "sst")[0], 1, 3);
+    let tick = |index| vec![entry(index, 2_000_000 + index, Vec::new())];
+    open_ledger(dir.path()).unwrap().apply(entries(1, 3)).await.unwrap();
+    // The new metadata and totals hide those in the first file, so only a compaction reads it.
+    open_ledger(dir.path()).unwrap().apply(tick(3)).await.unwrap();
+    flip(&files_with(&dir.path().join("ledger/1"), "sst")[0], 0, 1);
     let ledger = open_ledger(dir.path()).unwrap();
     let writes = async {
         for nth in 1..WRITES_MAX {
-            // A blank entry reads nothing.
-            ledger.apply(vec![CommittedEntry { position: position(last + nth), body: EntryBody::Blank }]).await?;
-            // Each snapshot flushes a table.
+            ledger.apply(tick(3 + nth)).await?;
             if nth < limits::LEDGER_COMPACTION_FILES.unsigned_abs().into() {
-                ledger.build_snapshot().await?;
+                ledger.flush().await?;
             }
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
         Ok::<(), StorageError>(())
     };
-    // The error surfaces in an apply or, rarely, in the last snapshot.
     let damage = writes.await.unwrap_err();
-    assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
+    assert!(matches!(damage, StorageError::Corrupt { .. }) && damage.to_string().contains("compact the ledger"), "{damage}");
 }

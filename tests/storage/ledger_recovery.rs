@@ -1,4 +1,5 @@
-//! Recovery of the ledger from a write-ahead log (WAL) of which a power cut kept only some parts.
+//! Upgrade of a ledger that release 0.1.0 left with a write-ahead log (WAL), of which a power cut
+//! kept only some parts.
 
 use std::fs;
 use std::ops::Range;
@@ -6,7 +7,7 @@ use std::path::PathBuf;
 
 use stampede::storage::{CommittedEntry, LedgerStore, keys};
 
-use crate::support::{Twin, assert_sound, entries, entry, files_with, open_ledger, place_order};
+use crate::support::{Twin, assert_sound, entries, entry, files_with, open_database, open_ledger, place_order};
 
 const BLOCK_BYTES: usize = 32 * 1024;
 /// Entries that a snapshot has flushed to the tables, and entries in all.
@@ -24,23 +25,24 @@ struct Closed {
 }
 
 impl Closed {
-    async fn new() -> Self {
+    fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let ledger = open_ledger(dir.path()).unwrap();
+        drop(open_ledger(dir.path()).unwrap());
+        let (db, mut twin) = (open_database(dir.path()), Twin::default());
         let mut entries = entries(1, 3);
         entries.extend((3..ALL as u64).map(|index| entry(index, 1_000_000, vec![place_order(index)])));
         let wal = || files_with(&dir.path().join("ledger/1"), "log").pop().unwrap();
         let mut records = Vec::new();
         for (index, entry) in entries.iter().enumerate() {
             if index == FLUSHED {
-                ledger.build_snapshot().await.unwrap();
+                db.flush().unwrap();
             }
             let before = fs::read(wal()).unwrap().len();
-            ledger.apply(vec![entry.clone()]).await.unwrap();
+            twin.apply_as_released(&db, entry);
             records.push(fs::read(wal()).unwrap().split_off(before));
         }
         assert!(records.concat().len() < BLOCK_BYTES);
-        drop(ledger);
+        drop(db);
         let wals = [wal(), wal().with_file_name("000099.log")];
         Self { dir, entries, records, wals }
     }
@@ -73,7 +75,7 @@ impl Closed {
 #[tokio::test]
 async fn wal_that_ends_early_at_a_record_boundary_is_not_continued() {
     for kept in [FLUSHED, 9, 11] {
-        let closed = Closed::new().await;
+        let closed = Closed::new();
         closed.write_wal(0, FLUSHED..kept);
         closed.write_wal(1, 12..ALL);
         closed.assert_rocksdb_skips(kept);
@@ -83,7 +85,7 @@ async fn wal_that_ends_early_at_a_record_boundary_is_not_continued() {
 
 #[tokio::test]
 async fn wal_after_a_missing_one_is_not_replayed() {
-    let closed = Closed::new().await;
+    let closed = Closed::new();
     fs::remove_file(&closed.wals[0]).unwrap();
     closed.write_wal(1, 12..ALL);
     closed.assert_rocksdb_skips(FLUSHED);
@@ -92,7 +94,7 @@ async fn wal_after_a_missing_one_is_not_replayed() {
 
 #[tokio::test]
 async fn wal_is_not_continued_after_zeroed_pages() {
-    let closed = Closed::new().await;
+    let closed = Closed::new();
     let mut bytes = closed.records[FLUSHED..9].concat();
     bytes.resize(BLOCK_BYTES, 0);
     fs::write(&closed.wals[0], [bytes, closed.records[12..].concat()].concat()).unwrap();
@@ -102,7 +104,7 @@ async fn wal_is_not_continued_after_zeroed_pages() {
 
 #[tokio::test]
 async fn consecutive_wals_are_replayed_whole() {
-    let closed = Closed::new().await;
+    let closed = Closed::new();
     closed.write_wal(0, FLUSHED..12);
     closed.write_wal(1, 12..ALL);
     // A flushed WAL that was not yet deleted, and has lost its end.

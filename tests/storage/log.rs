@@ -104,6 +104,28 @@ async fn purge_removes_records_and_updates_state() {
 }
 
 #[tokio::test]
+async fn purge_frees_whole_files_of_large_entries_and_rewrites_none() {
+    let dir = tempfile::tempdir().unwrap();
+    let large = |index| {
+        let entry = crate::support::entry(index, 1, (0..50).map(crate::support::place_order).collect());
+        stampede::storage::LogRecord { index, bytes: stampede::storage::codec::encode_entry(&entry.position, &entry.body) }
+    };
+    // Each open flushes what the one before wrote.
+    for indexes in [0..10, 10..20] {
+        write(&RocksLog::open(dir.path()).unwrap(), LogWrite::Append(indexes.map(large).collect())).unwrap();
+    }
+    let log = RocksLog::open(dir.path()).unwrap();
+    let [_, newer] = files_with(dir.path(), "blob").try_into().unwrap();
+    write(&log, LogWrite::Purge { through: position(14) }).unwrap();
+    let purged = std::time::Instant::now();
+    while files_with(dir.path(), "blob") != std::slice::from_ref(&newer) {
+        assert!(purged.elapsed().as_secs() < 30, "{:?}", files_with(dir.path(), "blob"));
+        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+    }
+    assert_eq!(read(&log, 0..20).await, [15, 16, 17, 18, 19]);
+}
+
+#[tokio::test]
 async fn purge_reclaims_disk_space_without_further_writes() {
     let dir = tempfile::tempdir().unwrap();
     let full_bytes = in_a_table(dir.path()).metadata().unwrap().len();

@@ -17,3 +17,4 @@ mod snapshot;
 mod start;
 mod strict;
 mod support;
+mod write_behind;

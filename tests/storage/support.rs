@@ -163,6 +163,24 @@ impl Twin {
         };
         entries.iter().map(apply).collect()
     }
+
+    /// Writes an entry's records as release 0.1.0 does, through the write-ahead log. It leaves out
+    /// the indexes.
+    pub(crate) fn apply_as_released(&mut self, db: &rocksdb::DB, entry: &CommittedEntry) {
+        let Ok(applied) = apply_entry(&mut Overlay::new(&self.ledger), &mut self.meta, entry);
+        let mut batch = rocksdb::WriteBatch::default();
+        applied.records.iter().chain([&applied.audit]).for_each(|record| batch.put(&record.key, &record.value));
+        batch.put(stampede::storage::keys::META, codec::encode_meta(&self.meta));
+        db.write(batch).unwrap();
+        applied.edits.into_iter().for_each(|edit| self.ledger.absorb(edit.after));
+    }
+}
+
+/// Opens the RocksDB of a closed ledger.
+pub(crate) fn open_database(dir: &Path) -> rocksdb::DB {
+    let mut options = rocksdb::Options::default();
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    rocksdb::DB::open(&options, dir.join("ledger/1")).unwrap()
 }
 
 pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {

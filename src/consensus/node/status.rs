@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::{Stream, stream};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::Fatal;
 use openraft::metrics::RaftMetrics;
@@ -9,7 +10,7 @@ use openraft::{AsyncRuntime, ServerState};
 
 use super::{Node, restored};
 use crate::consensus::api::{MemberStatus, NodeStatus, Role};
-use crate::consensus::health::leadership::{has_quorum_contact, has_recent_ack};
+use crate::consensus::health::leadership::{Leadership, has_quorum_contact, has_recent_ack};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
 use crate::consensus::types::wire;
@@ -85,6 +86,13 @@ where
             ledgers_disagree: self.inner.divergence.is_undecided(),
             fatal: fatal(&metrics),
         }
+    }
+
+    /// Yields when the role, the vote, the leader or the membership changes, and ends when
+    /// consensus stops. Unlike [`Self::status_changes`], it stays quiet under load.
+    pub(crate) fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {
+        let leadership = Leadership::<RT>::new(self.inner.raft.server_metrics());
+        stream::unfold(leadership, |mut leadership| async { leadership.changed().await.then_some(((), leadership)) })
     }
 
     /// Whether this node is the leader and a quorum has responded within the maximum election

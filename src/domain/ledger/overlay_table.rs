@@ -1,5 +1,6 @@
 //! The records of one kind in an overlay, with their values before the latest edits.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::Edit;
@@ -8,6 +9,9 @@ use crate::domain::decision::Change;
 /// The records of one kind that were looked at.
 #[derive(Debug)]
 pub(super) struct Table<K, R> {
+    /// The slot of each key that was higher than all before it, as time-ordered ids are.
+    ascending: Vec<(K, usize)>,
+    /// The slots of the other keys.
     places: BTreeMap<K, usize>,
     /// The keys are small and move about as the tree grows; the records stay where they are.
     slots: Vec<Slot<R>>,
@@ -26,19 +30,34 @@ struct Slot<R> {
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Self {
-        Self { places: BTreeMap::new(), slots: Vec::new(), edited: Vec::new() }
+        Self { ascending: Vec::new(), places: BTreeMap::new(), slots: Vec::new(), edited: Vec::new() }
     }
 }
 
 impl<K: Ord + Clone, R: Clone> Table<K, R> {
-    fn place<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<usize, E> {
-        if let Some(place) = self.places.get(key) {
-            return Ok(*place);
+    fn find(&self, key: &K) -> Option<usize> {
+        let (highest, place) = self.ascending.last()?;
+        match key.cmp(highest) {
+            Ordering::Greater => None,
+            Ordering::Equal => Some(*place),
+            Ordering::Less => match self.ascending.binary_search_by(|(other, _)| other.cmp(key)) {
+                Ok(at) => Some(self.ascending[at].1),
+                Err(_) => self.places.get(key).copied(),
+            },
         }
-        let slot = Slot { now: read(key)?, before: None, differs: false };
-        self.slots.push(slot);
-        let place = self.slots.len() - 1;
-        self.places.insert(key.clone(), place);
+    }
+
+    fn place<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<usize, E> {
+        if let Some(place) = self.find(key) {
+            return Ok(place);
+        }
+        let place = self.slots.len();
+        self.slots.push(Slot { now: read(key)?, before: None, differs: false });
+        if self.ascending.last().is_none_or(|(highest, _)| key > highest) {
+            self.ascending.push((key.clone(), place));
+        } else {
+            self.places.insert(key.clone(), place);
+        }
         Ok(place)
     }
 
@@ -92,7 +111,7 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
 
     /// The record is not as the base has it.
     pub(super) fn differs(&self, key: &K) -> bool {
-        self.places.get(key).is_some_and(|place| self.slots[*place].differs)
+        self.find(key).is_some_and(|place| self.slots[place].differs)
     }
 
     /// Records that are not as the base has them, in no order that means anything.

@@ -25,6 +25,7 @@ mod supervisor;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use sd_notify::NotifyState;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -46,7 +47,7 @@ use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
 use crate::domain::invariants::contradictions;
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{KeyCheck, LedgerView as _};
-use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
+use crate::limits::{MEMBER_CONTACT_TIMEOUT, STATUS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
 use crate::proto::storage::{AddressChange, MemberNode};
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
@@ -266,11 +267,11 @@ async fn serve_until_stop(
     requests: &mut StopRequests,
 ) -> Result<(&'static str, Ports), Failure> {
     let seen = ports.status_watcher();
-    let mut changes = running.node.status_changes();
+    let mut changes = std::pin::pin!(running.node.role_changes());
     let mut storage_errors = running.storage_error.subscribe();
     let mut before = running.node.status();
-    // A peer becomes unreachable through time alone, without a status change.
-    let mut ticks = interval(PEERS_POLL_INTERVAL);
+    // Other changes are polled, because waking this thread for each log entry is expensive.
+    let mut ticks = interval(STATUS_POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     running.fail_if_removed(&before)?;
     loop {
@@ -280,7 +281,7 @@ async fn serve_until_stop(
             reason = requests.next() => return Ok((reason, ports)),
             ban = running.identity.banned() => return Err(join::banned(ban)),
             failure = ports.failed() => return Err(failure),
-            is_alive = changes.changed() => is_alive,
+            changed = changes.next() => changed.is_some(),
             _ = ticks.tick() => true,
         };
         let now = running.node.status();
@@ -330,7 +331,9 @@ impl RunningNode {
                 format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
             return Err(Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk"));
         }
-        Ok(())
+        // If time runs out, the next start replays more of the log.
+        let flushed = timeout_at(begun + within, self.node.ledger().flush()).await;
+        flushed.unwrap_or(Ok(())).map_err(|error| fatal::of_storage(&error))
     }
 
     /// Fails if this node has applied its own removal. If it missed the removal, its peers report

@@ -1,10 +1,11 @@
 //! Encoding of audit records. The hash chain is computed over these bytes.
 
-use prost::Message;
-
 use super::cluster::{outcome_from_proto, outcome_to_proto};
-use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, reply_to_proto, required};
+use super::fields::Fields;
+use super::reply::write_reply;
+use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, required};
 use crate::domain::{LedgerTime, OrderId, Reply};
+use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::audit_record::Body;
 use crate::storage::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
@@ -33,23 +34,26 @@ pub(in crate::storage) fn encode_audit_parts(
     ledger_time: LedgerTime,
     body: AuditBodyRef<'_>,
 ) -> Vec<u8> {
-    let body = match body {
-        AuditBodyRef::Blank => Body::Blank(proto::Blank {}),
-        AuditBodyRef::Commands { batch, replies, expired, cluster } => Body::Commands(proto::AuditedCommands {
-            batch: batch.encoded().clone(),
-            replies: replies.into_iter().map(reply_to_proto).collect(),
-            expired: expired.into_iter().map(expired_to_proto).collect(),
-            cluster: cluster.map(outcome_to_proto),
+    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+    let mut record = Fields(&mut bytes);
+    record.message(1, &position);
+    record.bytes(2, previous.as_bytes());
+    record.number(3, ledger_time.0);
+    match body {
+        AuditBodyRef::Blank => record.message(4, &proto::Blank {}),
+        AuditBodyRef::Commands { batch, replies, expired, cluster } => record.nested(5, |audited| {
+            // A reply is usually shorter than its command.
+            audited.0.reserve(2 * batch.encoded().len());
+            audited.bytes(1, batch.encoded());
+            replies.into_iter().for_each(|reply| write_reply(audited, 2, reply));
+            expired.into_iter().for_each(|expired| audited.message(3, &expired_to_proto(expired)));
+            if let Some(outcome) = cluster {
+                audited.message(4, &outcome_to_proto(outcome));
+            }
         }),
-        AuditBodyRef::Membership(membership) => Body::Membership(membership.clone()),
-    };
-    let record = proto::AuditRecord {
-        position: Some(position),
-        previous: bytes::Bytes::copy_from_slice(previous.as_bytes()),
-        ledger_time_ms: ledger_time.0,
-        body: Some(body),
-    };
-    record.encode_to_vec()
+        AuditBodyRef::Membership(membership) => record.message(6, membership),
+    }
+    bytes
 }
 
 #[must_use]

@@ -20,6 +20,7 @@ mod cluster;
 mod command;
 mod correction;
 mod entry;
+mod fields;
 mod payment;
 mod record;
 mod refund;
@@ -35,7 +36,9 @@ pub use command::{command_from_proto, command_to_proto};
 pub use correction::{decode_correction, encode_correction};
 pub(in crate::storage) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
+pub(in crate::storage) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
+pub(in crate::storage) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series, meta_from_proto, meta_to_proto,
 };

@@ -1,34 +1,35 @@
 //! Encoding of payments and their reversals.
 
-use prost::Message;
-
 use super::command::paid_amount;
-use super::reply::{payment_outcome, payment_outcome_to_proto};
+use super::fields::Fields;
+use super::reply::{payment_outcome, write_payment_outcome};
 use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
 use crate::domain::{LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah, SettlementReference};
+use crate::limits;
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
 
 #[must_use]
 pub fn encode_payment(payment: &Payment) -> Vec<u8> {
-    let (outcome, serials) = payment_outcome_to_proto(&payment.outcome);
-    let record = proto::PaymentRecord {
-        gateway: payment.name.gateway.as_str().to_owned(),
-        payment_id: payment.name.payment_id.as_str().to_owned(),
-        order_id: order_id_bytes(payment.order),
-        amount_idr: payment.amount.as_idr(),
-        outcome: outcome.into(),
-        series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
-        first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
-        quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
-        recorded: Some(place_to_proto(payment.recorded)),
-        recorded_at_ms: payment.recorded_at.0,
-        fee_idr: payment.fee.as_idr(),
-        aliases: payment.aliases.iter().map(ToString::to_string).collect(),
-        reversals: payment.reversals.iter().map(reversal_to_proto).collect(),
-        lost_idr: payment.lost.as_idr(),
-    };
-    record.encode_to_vec()
+    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+    write_payment(&mut bytes, payment);
+    bytes
+}
+
+/// Appends a `PaymentRecord`.
+pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) {
+    let mut record = Fields(bytes);
+    record.bytes(1, payment.name.gateway.as_str());
+    record.bytes(2, payment.name.payment_id.as_str());
+    record.bytes(3, payment.order.as_bytes());
+    record.number(4, payment.amount.as_idr());
+    write_payment_outcome(&mut record, 5, &payment.outcome);
+    record.place(9, payment.recorded);
+    record.number(10, payment.recorded_at.0);
+    record.number(11, payment.fee.as_idr());
+    payment.aliases.iter().for_each(|alias| record.bytes(12, alias.as_str()));
+    payment.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
+    record.number(14, payment.lost.as_idr());
 }
 
 /// # Errors

@@ -3,11 +3,9 @@
 use prost::Message;
 
 use super::command::{paid_amount, series_terms};
+use super::fields::Fields;
 use super::reply::{gap_from_proto, gap_to_proto};
-use super::{
-    checked, corrupt, fixed_bytes, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
-    serial_range,
-};
+use super::{checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto, required, serial_range};
 use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;
@@ -65,31 +63,37 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
 
 #[must_use]
 pub fn encode_order(order: &Order) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+    write_order(&mut bytes, order);
+    bytes
+}
+
+/// Appends an `OrderRecord`.
+pub(in crate::storage) fn write_order(bytes: &mut Vec<u8>, order: &Order) {
+    let mut record = Fields(bytes);
+    record.bytes(1, order.id.as_bytes());
+    record.bytes(2, order.account.as_str());
+    record.bytes(3, order.series.as_bytes());
+    record.number(4, order.quantity.get());
+    record.number(5, order.amount.as_idr());
+    record.place(6, order.placed);
+    record.number(7, order.placed_at.0);
+    record.number(8, order.expires_at.0);
     let ended = |place, at: LedgerTime| proto::Ended { place: Some(place_to_proto(place)), at_ms: at.0 };
-    let state = match &order.state {
-        OrderState::AwaitingPayment => State::Awaiting(proto::Awaiting {}),
-        OrderState::Issued { issue, stamped } => State::Issued(issue_to_proto(issue, *stamped)),
-        OrderState::Voided { issue, place, at } => State::Voided(proto::Voided {
-            issued: Some(issue_to_proto(issue, 0)),
-            place: Some(place_to_proto(*place)),
-            at_ms: at.0,
+    match &order.state {
+        OrderState::AwaitingPayment => record.message(9, &proto::Awaiting {}),
+        OrderState::Issued { issue, stamped } => record.nested(10, |issued| write_issue(issued, issue, *stamped)),
+        OrderState::Cancelled { place, at } => record.message(11, &ended(*place, *at)),
+        OrderState::Expired { place, at } => record.message(12, &ended(*place, *at)),
+        OrderState::Voided { issue, place, at } => record.nested(13, |voided| {
+            voided.nested(1, |issued| write_issue(issued, issue, 0));
+            voided.place(2, *place);
+            voided.number(3, at.0);
         }),
-        OrderState::Cancelled { place, at } => State::Cancelled(ended(*place, *at)),
-        OrderState::Expired { place, at } => State::Expired(ended(*place, *at)),
-    };
-    let record = proto::OrderRecord {
-        order_id: order_id_bytes(order.id),
-        account_id: order.account.as_str().to_owned(),
-        series_code: order.series.as_str().to_owned(),
-        quantity: order.quantity.get(),
-        amount_idr: order.amount.as_idr(),
-        placed: Some(place_to_proto(order.placed)),
-        placed_at_ms: order.placed_at.0,
-        expires_at_ms: order.expires_at.0,
-        state: Some(state),
-        revoked: order.revoked.map(|revoked| proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 }),
-    };
-    record.encode_to_vec()
+    }
+    if let Some(revoked) = order.revoked {
+        record.message(14, &proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 });
+    }
 }
 
 /// # Errors
@@ -151,15 +155,13 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
     }
 }
 
-fn issue_to_proto(issue: &Issue, stamped: u32) -> proto::Issued {
-    proto::Issued {
-        first_number: issue.first.get(),
-        gateway: issue.paid_by.gateway.as_str().to_owned(),
-        payment_id: issue.paid_by.payment_id.as_str().to_owned(),
-        place: Some(place_to_proto(issue.place)),
-        at_ms: issue.at.0,
-        stamped,
-    }
+fn write_issue(issued: &mut Fields<'_>, issue: &Issue, stamped: u32) {
+    issued.number(1, issue.first.get());
+    issued.bytes(2, issue.paid_by.gateway.as_str());
+    issued.bytes(3, issue.paid_by.payment_id.as_str());
+    issued.place(4, issue.place);
+    issued.number(5, issue.at.0);
+    issued.number(6, stamped);
 }
 
 fn issue(what: &str, series: SeriesCode, quantity: Quantity, issued: &proto::Issued) -> Result<Issue, StorageError> {

@@ -1,6 +1,7 @@
 //! Encoding of the ledger's replies, for audit records and for responses between peers.
 
 use super::correction::{correction_from_proto, correction_to_proto};
+use super::fields::Fields;
 use super::payment::{reversed_from_proto, reversed_to_proto};
 use super::{checked, corrupt, place, place_to_proto, required, serial_range};
 use crate::domain::{
@@ -39,6 +40,39 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         }),
     };
     proto::Reply { place: Some(place_to_proto(reply.place)), replayed: reply.replayed, outcome: Some(outcome) }
+}
+
+/// Appends what [`reply_to_proto`] encodes to, without building the message for the common replies.
+pub(super) fn write_reply(parent: &mut Fields<'_>, field: u8, reply: &Reply) {
+    let head = |fields: &mut Fields<'_>| {
+        fields.place(1, reply.place);
+        fields.number(2, reply.replayed);
+    };
+    match &reply.outcome {
+        Outcome::OrderPlaced { amount, expires_at } => parent.nested(field, |fields| {
+            head(fields);
+            fields.nested(4, |placed| {
+                placed.number(1, amount.as_idr());
+                placed.number(2, expires_at.0);
+            });
+        }),
+        Outcome::PaymentRecorded(outcome) => parent.nested(field, |fields| {
+            head(fields);
+            fields.nested(5, |recorded| write_payment_outcome(recorded, 1, outcome));
+        }),
+        _ => parent.message(field, &reply_to_proto(reply)),
+    }
+}
+
+/// Appends the four fields of a `PaymentRecorded`, numbered from `first`.
+pub(super) fn write_payment_outcome(fields: &mut Fields<'_>, first: u8, outcome: &PaymentOutcome) {
+    let (outcome, serials) = payment_outcome_to_proto(outcome);
+    fields.number(first, i32::from(outcome).unsigned_abs());
+    if let Some(serials) = serials {
+        fields.bytes(first + 1, serials.series.as_bytes());
+        fields.number(first + 2, serials.first.get());
+        fields.number(first + 3, serials.quantity.get());
+    }
 }
 
 /// # Errors
@@ -97,7 +131,7 @@ pub(super) fn recorded_from_proto(what: &str, recorded: &proto::PaymentRecorded)
     payment_outcome(what, recorded.outcome, &recorded.series_code, recorded.first_number, recorded.quantity)
 }
 
-pub(super) fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::PaymentOutcome, Option<&SerialRange>) {
+fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::PaymentOutcome, Option<&SerialRange>) {
     match outcome {
         PaymentOutcome::Applied(serials) => (proto::PaymentOutcome::Applied, Some(serials)),
         PaymentOutcome::OrderUnknown => (proto::PaymentOutcome::OrderUnknown, None),

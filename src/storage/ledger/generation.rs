@@ -2,9 +2,13 @@
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rocksdb::{BlockBasedOptions, Cache, DB, DBCompressionType, DBRecoveryMode, IteratorMode, Options};
+use rocksdb::{
+    BlockBasedIndexType, BlockBasedOptions, Cache, DB, DBCompressionType, DBRecoveryMode, ErrorKind, IteratorMode, Options,
+    WriteBatch, WriteOptions, properties,
+};
 
 use super::recovery;
 use crate::limits;
@@ -12,19 +16,22 @@ use crate::storage::codec::corrupt;
 use crate::storage::files::{
     create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run, sync_dir,
 };
-use crate::storage::{StorageError, crash_point};
+use crate::storage::{MemoryBudget, StorageError, crash_point};
 
 const CURRENT: &str = "CURRENT";
 
 /// Evicts the blocks of deleted tables from the block cache. Otherwise a node's memory grows for
 /// hours with blocks that can never be read. The value is RocksDB's for "always" (`options.h`).
-const UNCACHE_COMPACTED_TABLES: (&str, &str) = ("uncache_aggressiveness", "10000");
+const UNCACHE_COMPACTED_TABLES: &str = "uncache_aggressiveness=10000";
+/// A compacted file that spanned two tables would overlap all new keys at the end of the first.
+const ONE_TABLE_PER_FILE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
 
 /// The generation number of a new ledger.
 const FIRST: u64 = 1;
 
 pub(in crate::storage) struct Generation {
     pub(super) number: u64,
+    pub(super) memory: MemoryBudget,
     dir: PathBuf,
     /// `None` only during drop.
     db: Option<DB>,
@@ -35,20 +42,20 @@ pub(in crate::storage) struct Generation {
 impl Generation {
     /// Opens the generation that `CURRENT` names, or creates the first one. Removes other
     /// generations that a crash left behind.
-    pub(super) fn open_current(ledger_dir: &Path) -> Result<Self, StorageError> {
+    pub(super) fn open_current(ledger_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
         create_dir(ledger_dir)?;
-        let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Self::create(ledger_dir) };
+        let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Self::create(ledger_dir, memory) };
         let text = String::from_utf8_lossy(&bytes);
         let number = text.trim_end().parse().map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))?;
         recovery::cut_wal_at_first_gap(&Self::existing_path(ledger_dir, number)?, ledger_dir, options())?;
-        let named = Self::open(ledger_dir, number)?;
+        let named = Self::open(ledger_dir, number, memory)?;
         remove_others(ledger_dir, number)?;
         Ok(named)
     }
 
     /// Creates the first generation, or resumes a creation that a crash interrupted. Nothing is
     /// removed while `CURRENT` is missing, because the files may be all that remains of a ledger.
-    fn create(ledger_dir: &Path) -> Result<Self, StorageError> {
+    fn create(ledger_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
         let missing = |cause: String| Err(corrupt("ledger", format_args!("CURRENT is missing, but {cause}")));
         let numbers = list_generations(ledger_dir)?;
         if let Some(other) = numbers.iter().find(|number| **number != FIRST) {
@@ -57,7 +64,7 @@ impl Generation {
         let dir = Self::path(ledger_dir, FIRST);
         create_dir(&dir)?;
         reject_leftover_files(&dir)?;
-        let first = Self::open_with(ledger_dir, FIRST, true)?;
+        let first = Self::open_with(ledger_dir, FIRST, true, memory)?;
         // Nothing is applied before `CURRENT` exists.
         if first.iterator(IteratorMode::Start).next().transpose().map_err(rocks("read the ledger"))?.is_some() {
             return missing(format!("generation {FIRST} contains records"));
@@ -72,9 +79,9 @@ impl Generation {
 
     /// Opens an existing generation. It never creates one, because an empty database here would be
     /// a ledger that lost all its data.
-    pub(super) fn open(ledger_dir: &Path, number: u64) -> Result<Self, StorageError> {
+    pub(super) fn open(ledger_dir: &Path, number: u64, memory: MemoryBudget) -> Result<Self, StorageError> {
         Self::existing_path(ledger_dir, number)?;
-        Self::open_with(ledger_dir, number, false)
+        Self::open_with(ledger_dir, number, false, memory)
     }
 
     fn existing_path(ledger_dir: &Path, number: u64) -> Result<PathBuf, StorageError> {
@@ -85,23 +92,33 @@ impl Generation {
         Ok(dir)
     }
 
-    fn open_with(ledger_dir: &Path, number: u64, create: bool) -> Result<Self, StorageError> {
+    fn open_with(ledger_dir: &Path, number: u64, create: bool, memory: MemoryBudget) -> Result<Self, StorageError> {
         let dir = Self::path(ledger_dir, number);
-        let mut options = options();
+        let mut options = options_with_cache(memory.ledger_cache_bytes());
         options.create_if_missing(create);
         let db = DB::open(&options, &dir).map_err(rocks("open the ledger"))?;
-        // The `rocksdb` crate has no setters for these options.
-        let rewritten_after_s = limits::LEDGER_BOTTOMMOST_COMPACTION_DELAY.as_secs().to_string();
-        db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s), UNCACHE_COMPACTED_TABLES])
-            .map_err(rocks("set up the ledger"))?;
         sync_dir(&dir)?;
         sync_dir(ledger_dir)?;
-        Ok(Self { number, dir, db: Some(db), retired: AtomicBool::new(false) })
+        Ok(Self { number, memory, dir, db: Some(db), retired: AtomicBool::new(false) })
     }
 
     /// Points `CURRENT` at this generation. Any start after the rename uses it.
     pub(super) fn make_current(&self, ledger_dir: &Path, before_rename: impl FnOnce()) -> Result<(), StorageError> {
         replace_file(ledger_dir, CURRENT, format!("{}\n", self.number).as_bytes(), before_rename)
+    }
+
+    /// Fails if a compaction has failed in a way that stops RocksDB. Only a write learns the cause.
+    pub(super) fn check_compactions(&self) -> Result<(), StorageError> {
+        if self.property_int_value(properties::BACKGROUND_ERRORS).map_err(rocks("read storage statistics"))? == Some(0) {
+            return Ok(());
+        }
+        let mut options = WriteOptions::default();
+        options.disable_wal(true);
+        options.set_no_slowdown(true);
+        match self.write_opt(WriteBatch::default(), &options) {
+            Err(stalled) if stalled.kind() == ErrorKind::Incomplete => Ok(()),
+            written => written.map_err(rocks("compact the ledger")),
+        }
     }
 
     pub(super) fn retire(&self) {
@@ -163,30 +180,56 @@ fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
     }
 }
 
+/// Options for reading a database once.
 pub(super) fn options() -> Options {
-    let mut options = Options::default();
+    options_with_cache(limits::LEDGER_SCAN_CACHE_BYTES)
+}
+
+fn options_with_cache(cache_bytes: usize) -> Options {
+    // The `rocksdb` crate has no setters for these options.
+    let delay_s = limits::LEDGER_BOTTOMMOST_COMPACTION_DELAY.as_secs();
+    let text = format!("{UNCACHE_COMPACTED_TABLES};{ONE_TABLE_PER_FILE};bottommost_file_compaction_delay={delay_s}");
+    let mut options = Options::default().get_options_from_string(text).expect("the linked RocksDB has these options");
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     options.set_compression_type(DBCompressionType::None);
-    options.set_write_buffer_size(limits::LEDGER_WRITE_BUFFER_BYTES);
-    options.set_max_write_buffer_number(limits::LEDGER_WRITE_BUFFERS);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
-    options.set_wal_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
     options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_LEVEL0_FILES_SLOWDOWN);
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_LEVEL0_FILES_MAX);
-    options.set_memtable_prefix_bloom_ratio(limits::LEDGER_WRITE_BUFFER_BLOOM_SHARE);
-    options.set_memtable_whole_key_filtering(true);
     options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
-    let mut table = BlockBasedOptions::default();
-    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
-    table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
-    table.set_block_cache(&Cache::new_lru_cache(limits::LEDGER_BLOCK_CACHE_BYTES));
+    let mut table = table_options(true);
+    table.set_block_cache(&Cache::new_lru_cache(cache_bytes));
     // Charged to the block cache, so that its size bounds them too.
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     options.set_block_based_table_factory(&table);
     options
+}
+
+/// Options for a file that a flush writes.
+pub(super) fn file_options(has_filter: bool) -> &'static Options {
+    static OPTIONS: LazyLock<[Options; 2]> = LazyLock::new(|| {
+        [false, true].map(|has_filter| {
+            let mut options = Options::default();
+            options.set_compression_type(DBCompressionType::None);
+            options.set_block_based_table_factory(&table_options(has_filter));
+            options
+        })
+    });
+    &OPTIONS[usize::from(has_filter)]
+}
+
+/// Indexes and filters are partitioned, so that a cache miss reads one small block of them.
+fn table_options(has_filter: bool) -> BlockBasedOptions {
+    let mut table = BlockBasedOptions::default();
+    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
+    table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+    if has_filter {
+        table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
+        table.set_partition_filters(true);
+    }
+    table
 }

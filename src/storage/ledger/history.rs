@@ -2,7 +2,7 @@
 //! computed over those bytes. A read blocks briefly: a page has about [`limits::AUDIT_PAGE_BYTES`].
 
 use super::RocksView;
-use super::source::{ReadSource, range_options};
+use super::source::{ReadSource, Records};
 use crate::limits;
 use crate::storage::StorageError;
 use crate::storage::codec::corrupt;
@@ -25,10 +25,7 @@ impl RocksView {
 }
 
 pub(super) fn audit_page(source: &impl ReadSource, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
-    let mut options = range_options(keys::audit(from), Table::Audit.end());
-    // A one-off sequential read must not evict the blocks that point look-ups need.
-    options.fill_cache(false);
-    let mut cursor = source.cursor(options);
+    let mut cursor = Records::real(source).scan(keys::audit(from), Table::Audit.end());
     cursor.seek_to_first();
     let (mut page, mut bytes) = (Vec::new(), 0);
     let mut indexes = from..;

@@ -1,14 +1,13 @@
 //! Maintenance of the ledger's indexes, which are derived from the edits of its records.
 
-use rocksdb::WriteBatch;
-
+use super::buffer::WriteBuffer;
 use crate::domain::ledger::Edit;
 use crate::domain::{Change, DrillId};
 use crate::storage::keys;
 
-pub(super) fn update(batch: &mut WriteBatch, edits: &[Edit]) {
+pub(super) fn update(buffer: &WriteBuffer, edits: &[Edit]) {
     for edits in edits.chunk_by(|one, next| one.after.in_ledger().0 == next.after.in_ledger().0) {
-        update_ledger(&mut LedgerBatch { batch, drill: edits[0].after.in_ledger().0 }, edits);
+        update_ledger(&LedgerWrites { buffer, drill: edits[0].after.in_ledger().0 }, edits);
     }
     for edit in edits {
         let (Some(drill), Change::Totals(totals)) = edit.after.in_ledger() else { continue };
@@ -16,8 +15,8 @@ pub(super) fn update(batch: &mut WriteBatch, edits: &[Edit]) {
             matches!(before(edit), Some(Change::Totals(it)) if it.orders_awaiting_payment > 0),
             totals.orders_awaiting_payment > 0,
         ) {
-            (false, true) => batch.put(keys::unpaid_drill(drill), []),
-            (true, false) => batch.delete(keys::unpaid_drill(drill)),
+            (false, true) => buffer.put(&keys::unpaid_drill(drill), &[]),
+            (true, false) => buffer.delete(&keys::unpaid_drill(drill)),
             _ => {}
         }
     }
@@ -31,58 +30,61 @@ fn after(edit: &Edit) -> &Change {
     edit.after.in_ledger().1
 }
 
-/// A write batch that takes the keys within one ledger.
-struct LedgerBatch<'a> {
-    batch: &'a mut WriteBatch,
+/// Writes keys within one ledger.
+struct LedgerWrites<'a> {
+    buffer: &'a WriteBuffer,
     drill: Option<DrillId>,
 }
 
-impl LedgerBatch<'_> {
-    fn put(&mut self, key: Vec<u8>, value: impl AsRef<[u8]>) {
-        self.batch.put(keys::in_ledger(self.drill, key), value);
+impl LedgerWrites<'_> {
+    fn put(&self, key: Vec<u8>, value: impl AsRef<[u8]>) {
+        self.buffer.put(&keys::in_ledger(self.drill, key), value.as_ref());
     }
 
-    fn delete(&mut self, key: Vec<u8>) {
-        self.batch.delete(keys::in_ledger(self.drill, key));
+    fn insert(&self, key: Vec<u8>) {
+        self.buffer.insert(&keys::in_ledger(self.drill, key), &[]);
+    }
+
+    fn delete(&self, key: Vec<u8>) {
+        self.buffer.delete(&keys::in_ledger(self.drill, key));
     }
 }
 
-/// Updates one index at a time, because adjacent keys are cheaper to insert.
-fn update_ledger(batch: &mut LedgerBatch<'_>, edits: &[Edit]) {
+fn update_ledger(ledger: &LedgerWrites<'_>, edits: &[Edit]) {
     for edit in edits {
         let Change::Order(order) = after(edit) else { continue };
+        if edit.before.is_none() {
+            ledger.insert(keys::account_order(&order.account, order.id));
+        }
         let waited = matches!(before(edit), Some(Change::Order(before)) if before.is_awaiting_payment());
         match (waited, order.is_awaiting_payment()) {
-            (false, true) => batch.put(keys::expiry(order.expires_at, order.id), []),
-            (true, false) => batch.delete(keys::expiry(order.expires_at, order.id)),
+            (false, true) => ledger.insert(keys::expiry(order.expires_at, order.id)),
+            (true, false) => ledger.delete(keys::expiry(order.expires_at, order.id)),
             _ => {}
         }
-    }
-    for edit in edits {
-        let Change::Order(order) = after(edit) else { continue };
         let had_stamps = matches!(before(edit), Some(Change::Order(before)) if before.issue().is_some());
         if let Some(issue) = order.issue().filter(|_| !had_stamps) {
-            batch.put(keys::holder(order.series, issue.first), keys::holder_value(order.id, order.quantity.get()));
+            ledger.put(keys::holder(order.series, issue.first), keys::holder_value(order.id, order.quantity.get()));
         }
     }
     // Removals come first, because an entry may free an alias and give it to another payment.
     for old in edits.iter().filter_map(before) {
         match old {
-            Change::Refund(refund) if refund.settled.is_none() => batch.delete(keys::refund_due(refund.due)),
-            Change::Payment(payment) => payment.alias_names().for_each(|alias| batch.delete(keys::alias(&alias))),
+            Change::Refund(refund) if refund.settled.is_none() => ledger.delete(keys::refund_due(refund.due)),
+            Change::Payment(payment) => payment.alias_names().for_each(|alias| ledger.delete(keys::alias(&alias))),
             _ => {}
         }
     }
     for edit in edits {
         match after(edit) {
             Change::Refund(refund) if refund.settled.is_none() => {
-                batch.put(keys::refund_due(refund.due), keys::refund(&refund.payment))
+                ledger.put(keys::refund_due(refund.due), keys::refund(&refund.payment))
             }
             Change::Payment(payment) => {
-                payment.alias_names().for_each(|alias| batch.put(keys::alias(&alias), payment.name.payment_id.as_str()));
+                payment.alias_names().for_each(|alias| ledger.put(keys::alias(&alias), payment.name.payment_id.as_str()));
             }
             Change::Stamping(stamping) => {
-                batch.put(keys::document(stamping.series, stamping.number), stamping.document.as_bytes());
+                ledger.put(keys::document(stamping.series, stamping.number), stamping.document.as_bytes());
             }
             _ => {}
         }

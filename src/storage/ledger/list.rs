@@ -2,10 +2,10 @@
 //! [`limits::LIST_RECORDS_EXAMINED_MAX`] records and returns the key at which to continue.
 
 use super::RocksView;
-use crate::domain::{Gateway, Order, Payment};
+use crate::domain::{AccountId, Gateway, LedgerView, Order, OrderId, Payment};
 use crate::limits;
 use crate::storage::StorageError;
-use crate::storage::codec::{decode_order, decode_payment};
+use crate::storage::codec::{corrupt, decode_order, decode_payment};
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
@@ -30,7 +30,25 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let all = (Table::Orders.start().to_vec(), Table::Orders.end().to_vec());
-        page(self, all, from, size, |value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
+        page(self, all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
+    }
+
+    /// Like [`Self::orders_page`], for one account. It reads no other account's orders.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn account_orders_page(
+        &self,
+        account: &AccountId,
+        from: &[u8],
+        size: usize,
+        is_wanted: impl Fn(&Order) -> bool,
+    ) -> Result<Page<Order>, StorageError> {
+        page(self, keys::orders_of(account), from, size, |key, _| {
+            let order = key.last_chunk().map_or(Ok(None), |id| self.order(OrderId::from_bytes(*id)))?;
+            let order = order.filter(|order| order.account == *account);
+            Ok(Some(order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))?).filter(&is_wanted))
+        })
     }
 
     /// Pages through the payments of one gateway or of all, ordered by gateway and id. `pick`
@@ -46,7 +64,7 @@ impl RocksView {
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
         let all = || (Table::Payments.start().to_vec(), Table::Payments.end().to_vec());
-        page(self, gateway.map_or_else(all, keys::payments_of), from, size, |value| pick(decode_payment(value)?))
+        page(self, gateway.map_or_else(all, keys::payments_of), from, size, |_, value| pick(decode_payment(value)?))
     }
 }
 
@@ -55,7 +73,7 @@ fn page<R>(
     (start, end): (Vec<u8>, Vec<u8>),
     from: &[u8],
     size: usize,
-    pick: impl Fn(&[u8]) -> Result<Option<R>, StorageError>,
+    pick: impl Fn(&[u8], &[u8]) -> Result<Option<R>, StorageError>,
 ) -> Result<Page<R>, StorageError> {
     let mut cursor = view.records().scan(start.max(from.to_vec()), end);
     cursor.seek_to_first();
@@ -67,7 +85,7 @@ fn page<R>(
             break;
         }
         examined += 1;
-        page.records.extend(pick(value)?);
+        page.records.extend(pick(key, value)?);
         cursor.next();
     }
     cursor.status().map_err(rocks("list the ledger"))?;

@@ -1,4 +1,4 @@
-//! Ledger store on RocksDB. A single thread writes it (`worker`), and each reader sees one
+//! Ledger store on RocksDB. One thread at a time writes it (`worker`), and each reader sees one
 //! consistent state for as long as it needs ([`RocksView`]).
 //!
 //! ```text
@@ -18,16 +18,18 @@
 //! A ledger that has records or a second generation but no `CURRENT` is corrupt. It fails to open,
 //! and nothing is removed.
 //!
-//! The ledger's write-ahead log is written but not synced. A process crash loses nothing. A power
-//! cut loses the newest applies, each as a whole because it is one write batch, and they are
-//! replayed from the Raft log. The write-ahead log is cut at its first gap before it is replayed
-//! (`recovery`), so the ledger always reverts to a state that it once had.
+//! The ledger has no write-ahead log of its own. Applies stay in memory until a flush
+//! (`write_behind`), and those that a crash loses are replayed from the Raft log.
 
-mod cache;
+mod account_index;
+mod buffer;
+mod empty_ranges;
+mod flush;
 mod generation;
 mod history;
 mod indexes;
 mod list;
+mod merge;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;
 mod recovery;
@@ -35,14 +37,15 @@ mod refunds_due;
 mod scan;
 pub mod snapshot;
 mod source;
-mod stored_values;
 mod view;
 mod worker;
+mod write_behind;
 mod writer_view;
 
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
@@ -59,7 +62,7 @@ use super::access::AccessState;
 use super::files::io;
 use super::format::supported_level;
 use super::identity_file::IdentityFile;
-use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreDiagnostics, StoreStats};
+use super::{CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, StateDigest, StorageError, StoreDiagnostics, StoreStats};
 use crate::domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
@@ -68,14 +71,14 @@ use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
 pub(super) use generation::{Generation, reject_leftover_files};
 pub(super) use scan::digest_of_checkpoint;
 use view::PublishedState;
-use worker::{Job, Worker};
+use worker::{Job, SharedWorker, Worker};
 
 #[doc(hidden)]
 pub use crate::aliases::storage_ledger::*;
 
 type RecentDigests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 
-/// A handle to the ledger store. Clones share it, and its thread exits when the last is dropped.
+/// A handle to the ledger store. Clones share it, and dropping the last one flushes it.
 #[derive(Clone)]
 pub struct RocksLedger {
     shared: Arc<Shared>,
@@ -87,6 +90,7 @@ struct Shared {
     /// Taken on drop, so that the worker finishes the queued jobs and exits.
     jobs: Option<SyncSender<Job>>,
     worker: Option<JoinHandle<()>>,
+    writer: Arc<SharedWorker>,
     published: Arc<ArcSwap<PublishedState>>,
     recent: RecentDigests,
     snapshots: Arc<Snapshots>,
@@ -109,17 +113,25 @@ impl RocksLedger {
     /// # Errors
     /// The ledger or a snapshot is corrupt.
     pub fn open(dir: &Path, snapshots_dir: &Path) -> Result<Self, StorageError> {
-        let generation = Arc::new(Generation::open_current(dir)?);
-        let published = PublishedState::load(&generation)?;
+        Self::open_with_memory(dir, snapshots_dir, MemoryBudget::default())
+    }
+
+    /// Like [`Self::open`], with the ledger's share of `memory`.
+    ///
+    /// # Errors
+    /// The ledger or a snapshot is corrupt.
+    pub fn open_with_memory(dir: &Path, snapshots_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
+        let generation = Generation::open_current(dir, memory)?;
         let snapshots = Arc::new(Snapshots::open(snapshots_dir)?);
-        let published = Arc::new(ArcSwap::from_pointee(published));
         let recent = RecentDigests::default();
-        worker::reset_digests(&recent, &published.load().meta);
-        let worker = Worker::new(dir, generation, &published, &recent, &snapshots)?;
+        let worker = Worker::new(dir, generation, &recent, &snapshots)?;
+        let published = Arc::clone(&worker.published);
         let (jobs, queue) = sync_channel(limits::LEDGER_QUEUE_JOBS_MAX);
         let thread = std::thread::Builder::new().name("ledger".to_owned());
-        let worker = thread.spawn(move || worker.run(&queue)).map_err(io("start the ledger thread"))?;
-        let shared = Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), published, recent, snapshots });
+        let writer = Arc::new(SharedWorker { worker: Mutex::new(worker), unfinished_jobs: AtomicUsize::new(0) });
+        let on_thread = Arc::clone(&writer);
+        let worker = thread.spawn(move || Worker::run(&on_thread, &queue)).map_err(io("start the ledger thread"))?;
+        let shared = Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), writer, published, recent, snapshots });
         Ok(Self { shared, identity: None })
     }
 
@@ -146,7 +158,25 @@ impl RocksLedger {
     /// # Errors
     /// RocksDB returned an error.
     pub fn figures(&self) -> Result<StoreStats, StorageError> {
-        StoreStats::of(self.shared.published.load().database())
+        let state = self.shared.published.load_full();
+        // The write buffers take the place of memtables.
+        let buffers = &state.layers.buffers;
+        let memtables_bytes = buffers.iter().map(|view| view.buffer.size_bytes() as u64).sum();
+        let flushing = buffers.len() as u64 - 1;
+        Ok(StoreStats {
+            memtables_bytes,
+            memtables_waiting: flushing,
+            flushes_running: flushing,
+            ..StoreStats::of(state.database())?
+        })
+    }
+
+    /// Writes all applied entries to disk, so that the next start need not replay them.
+    ///
+    /// # Errors
+    /// The disk failed, now or earlier.
+    pub async fn flush(&self) -> Result<(), StorageError> {
+        job_result(self.enqueue(Job::Flush)).await
     }
 
     /// Collects RocksDB's diagnostics. Blocks.
@@ -170,6 +200,7 @@ impl RocksLedger {
     ) -> oneshot::Receiver<Result<T, StorageError>> {
         let (reply, result) = oneshot::channel();
         let jobs = self.shared.jobs.as_ref().expect("the queue is taken only on drop");
+        self.shared.writer.unfinished_jobs.fetch_add(1, Ordering::SeqCst);
         // The queue is never full for long, because every caller waits for its result. If the
         // thread has exited, the failed send drops `reply`, which the receiver reports.
         let _ = jobs.send(job(reply));
@@ -211,6 +242,9 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
+        if let Some(replies) = self.shared.writer.try_apply(&entries) {
+            return Ok(vec![replies?]);
+        }
         job_result(self.enqueue(|reply| Job::Apply(entries, reply))).await
     }
 

@@ -1,4 +1,5 @@
-//! Gap check of the ledger's write-ahead log (WAL), before RocksDB replays it.
+//! Gap check of the ledger's write-ahead log (WAL), before RocksDB replays it. Only release 0.1.0
+//! and its predecessors write one, so this runs at the first start after an upgrade.
 //!
 //! The WAL is not synced, so a power cut can keep later applies and lose earlier ones. RocksDB
 //! stops at a damaged record, but replays across a gap that leaves none: a file that ends early at
@@ -23,8 +24,12 @@ use crate::storage::{StorageError, wal};
 /// Cuts the WAL of the closed database in `dir` back to an unbroken sequence of applies. After a
 /// crash, the next call finishes the work. `without_wal` is any directory that has no WAL files.
 pub(super) fn cut_wal_at_first_gap(dir: &Path, without_wal: &Path, options: Options) -> Result<(), StorageError> {
+    let files = wal::files(dir)?;
+    if files.iter().all(|file| file.metadata().is_ok_and(|file| file.len() == 0)) {
+        return Ok(());
+    }
     let mut next_index = first_unflushed_index(dir, without_wal, options)?;
-    for file in wal::files(dir)? {
+    for file in files {
         let bytes = wal::read(&file)?;
         let mut batches = wal::Batches::of(&bytes);
         let mut kept = 0;

@@ -1,21 +1,40 @@
-//! Sources of ledger reads: the live database or a RocksDB snapshot, and one ledger within either.
+//! Sources of ledger reads: write buffers over a database, and one ledger within them.
 
-use rocksdb::{DB, DBPinnableSlice, DBRawIterator, ReadOptions, Snapshot};
+use std::sync::Arc;
 
+use rocksdb::{DB, DBRawIterator, ReadOptions, Snapshot};
+
+use super::buffer::{BufferView, Item};
+use super::generation::Generation;
 use crate::domain::DrillId;
 use crate::planted::Bug;
 use crate::storage::files::rocks;
 use crate::storage::{StorageError, keys};
 
-/// A source of reads: the live database or a RocksDB snapshot.
 pub(super) trait ReadSource {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError>;
+    /// The writes that the database lacks, newest first.
+    fn buffers(&self) -> &[BufferView] {
+        &[]
+    }
+
+    /// Looks in the database alone.
+    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError>;
+
+    /// Returns a cursor over the database alone.
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
+
+    /// Passes the value at `key` to `read`, which must not use the source.
+    fn find<T>(&self, key: &[u8], mut read: impl FnMut(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+        match self.buffers().iter().find_map(|buffer| buffer.find(key, &mut read)) {
+            Some(buffered) => Ok(buffered),
+            None => self.find_flushed(key, read),
+        }
+    }
 }
 
 impl ReadSource for DB {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, &read_options()).map_err(rocks("read the ledger"))
+    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+        Ok(self.get_pinned_opt(key, &read_options()).map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
@@ -23,13 +42,48 @@ impl ReadSource for DB {
     }
 }
 
-impl ReadSource for Snapshot<'_> {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, read_options()).map_err(rocks("read the ledger"))
+self_cell::self_cell!(
+    /// A RocksDB snapshot together with the database that it borrows.
+    struct PinnedSnapshot {
+        owner: Arc<Generation>,
+        #[covariant]
+        dependent: Snapshot,
+    }
+);
+
+/// One state of the database, and the buffers that have all later writes.
+pub(super) struct Layers {
+    pub(super) buffers: Vec<BufferView>,
+    flushed: Arc<PinnedSnapshot>,
+}
+
+impl Layers {
+    pub(super) fn new(buffer: BufferView, generation: &Arc<Generation>) -> Self {
+        let flushed = PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
+        Self { buffers: vec![buffer], flushed: Arc::new(flushed) }
+    }
+
+    pub(super) fn pinned(&self) -> Self {
+        Self { buffers: self.buffers.iter().map(BufferView::pinned).collect(), flushed: Arc::clone(&self.flushed) }
+    }
+
+    pub(super) fn generation(&self) -> &Arc<Generation> {
+        self.flushed.borrow_owner()
+    }
+}
+
+impl ReadSource for Layers {
+    fn buffers(&self) -> &[BufferView] {
+        &self.buffers
+    }
+
+    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+        let found = self.flushed.borrow_dependent().get_pinned_opt(key, read_options());
+        Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
-        self.raw_iterator_opt(options)
+        self.flushed.borrow_dependent().raw_iterator_opt(options)
     }
 }
 
@@ -44,8 +98,12 @@ impl<'a, S: ReadSource> Records<'a, S> {
         Self { source, drill: None }
     }
 
-    pub(super) fn find(&self, key: Vec<u8>) -> Result<Option<DBPinnableSlice<'a>>, StorageError> {
-        self.source.find(&keys::in_ledger(self.drill, key))
+    pub(super) fn read<R>(
+        &self,
+        key: Vec<u8>,
+        decode: impl Fn(&[u8]) -> Result<R, StorageError>,
+    ) -> Result<Option<R>, StorageError> {
+        self.source.find(&keys::in_ledger(self.drill, key), decode)?.transpose()
     }
 
     /// Returns a cursor over a half-open range, which has no position yet.
@@ -59,38 +117,77 @@ impl<'a, S: ReadSource> Records<'a, S> {
     }
 
     fn cursor(&self, start: Vec<u8>, end: Vec<u8>, fills_cache: bool) -> Cursor<'a> {
-        let mut options = range_options(keys::in_ledger(self.drill, start), keys::in_ledger(self.drill, end));
+        let [start, end] = [start, end].map(|key| keys::in_ledger(self.drill, key));
+        let mut options = range_options(start.clone(), end.clone());
         options.fill_cache(fills_cache);
-        Cursor { raw: self.source.cursor(options), drill: self.drill }
+        let prefix_bytes = if self.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
+        let (raw, buffers) = (self.source.cursor(options), self.source.buffers());
+        Cursor { raw, buffers, heads: Vec::new(), buffered: None, start, end, prefix_bytes }
     }
 }
 
-/// A cursor over [`Records`].
+/// A cursor over [`Records`], which merges the buffers with the database.
 pub(super) struct Cursor<'a> {
     raw: DBRawIterator<'a>,
-    drill: Option<DrillId>,
+    buffers: &'a [BufferView],
+    /// The next item of each buffer.
+    heads: Vec<Option<Item>>,
+    /// The current item if a buffer has it. Otherwise it is that of `raw`.
+    buffered: Option<(Vec<u8>, Vec<u8>)>,
+    start: Vec<u8>,
+    end: Vec<u8>,
+    prefix_bytes: usize,
 }
 
 impl Cursor<'_> {
     pub(super) fn seek_to_first(&mut self) {
         self.raw.seek_to_first();
+        self.heads = self.buffers.iter().map(|buffer| buffer.first_in(&self.start[..]..&self.end[..])).collect();
+        self.choose();
     }
 
-    pub(super) fn seek_to_last(&mut self) {
+    /// Reads the last item of a range within one table whose keys are written only once.
+    pub(super) fn read_last<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
         self.raw.seek_to_last();
-    }
-
-    pub(super) fn seek_for_prev(&mut self, key: Vec<u8>) {
-        self.raw.seek_for_prev(keys::in_ledger(self.drill, key));
+        self.status().map_err(rocks("read the ledger"))?;
+        let last = self.buffers.iter().filter_map(|buffer| buffer.last_in(&self.start[..]..&self.end[..])).max();
+        self.buffered = last.filter(|(key, _)| Some(&key[..]) > self.raw.key()).and_then(|(key, value)| Some((key, value?)));
+        Ok(self.item().map(|(key, value)| read(key, value)))
     }
 
     pub(super) fn next(&mut self) {
-        self.raw.next();
+        if self.buffered.is_none() {
+            self.raw.next();
+        }
+        self.choose();
+    }
+
+    /// Takes the lowest key that is not deleted. Of equal keys, the newest layer's counts.
+    fn choose(&mut self) {
+        self.buffered = None;
+        while self.buffered.is_none()
+            && let Some((lowest, _)) = self.heads.iter().flatten().min_by_key(|(key, _)| key)
+        {
+            match self.raw.key() {
+                Some(key) if key < &lowest[..] => return,
+                Some(key) if key == &lowest[..] => self.raw.next(),
+                // Going on after a failed read would skip records.
+                None if self.raw.status().is_err() => return,
+                Some(_) | None => {}
+            }
+            let after = keys::successor(lowest);
+            for (head, buffer) in self.heads.iter_mut().zip(self.buffers).rev() {
+                if let Some((key, value)) = head.take_if(|(key, _)| *key < after) {
+                    self.buffered = value.map(|value| (key, value));
+                    *head = buffer.first_in(&after[..]..&self.end[..]);
+                }
+            }
+        }
     }
 
     pub(super) fn item(&self) -> Option<(&[u8], &[u8])> {
-        let prefix = if self.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
-        self.raw.item().map(|(key, value)| (&key[prefix..], value))
+        let buffered = self.buffered.as_ref().map(|(key, value)| (&key[..], &value[..]));
+        buffered.or_else(|| self.raw.item()).map(|(key, value)| (&key[self.prefix_bytes..], value))
     }
 
     pub(super) fn key(&self) -> Option<&[u8]> {
@@ -98,7 +195,7 @@ impl Cursor<'_> {
     }
 
     pub(super) fn value(&self) -> Option<&[u8]> {
-        self.raw.value()
+        self.item().map(|(_, value)| value)
     }
 
     pub(super) fn status(&self) -> Result<(), rocksdb::Error> {
@@ -118,4 +215,39 @@ pub(super) fn range_options(start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) 
     options.set_iterate_lower_bound(start);
     options.set_iterate_upper_bound(end);
     options
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::buffer::WriteBuffer;
+    use super::*;
+    use crate::storage::MemoryBudget;
+
+    /// The digits of a key in base 3 say what each layer did with it: nothing, a put or a deletion.
+    #[test]
+    fn newest_layer_decides_in_every_combination() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
+        let digit = |key: u8, layer: u8| key / 3_u8.pow(layer.into()) % 3;
+        let [newer, older, flushed] = [0, 1, 2].map(|layer| {
+            let buffer = WriteBuffer::default();
+            (0..27).filter(|key| digit(*key, layer) == 1).for_each(|key| buffer.put(&[3, key], &[layer]));
+            (0..27).filter(|key| digit(*key, layer) == 2).for_each(|key| buffer.delete(&[3, key]));
+            BufferView::live(buffer)
+        });
+        super::super::flush::flush(&db, &flushed.buffer).unwrap();
+        let mut layers = Layers::new(newer, &db);
+        layers.buffers.push(older);
+        let mut cursor = Records::real(&layers).range([3], [4]);
+        cursor.seek_to_first();
+        for key in 0..27 {
+            let expected = (0..3).find(|layer| digit(key, *layer) != 0).filter(|layer| digit(key, *layer) == 1);
+            assert_eq!(layers.find(&[3, key], |value| value[0]).unwrap(), expected);
+            if let Some(layer) = expected {
+                assert_eq!(cursor.item(), Some((&[3, key][..], &[layer][..])));
+                cursor.next();
+            }
+        }
+        assert_eq!(cursor.item(), None);
+    }
 }

@@ -1,13 +1,13 @@
 //! Ledger reads. The same functions serve readers of a published state ([`RocksView`]) and the
-//! writer thread, which reads the live database.
+//! writer thread.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rocksdb::{DB, Snapshot};
+use rocksdb::DB;
 
-use super::source::{ReadSource, Records};
-use super::{Generation, RefundsDue};
+use super::RefundsDue;
+use super::source::{Layers, ReadSource, Records};
 use crate::domain::ledger::DrillView;
 use crate::domain::{
     Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place,
@@ -22,51 +22,27 @@ use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerMeta, LedgerState, StorageError};
 
-self_cell::self_cell!(
-    /// A RocksDB snapshot together with the database that it borrows.
-    struct PinnedSnapshot {
-        owner: Arc<Generation>,
-        #[covariant]
-        dependent: Snapshot,
-    }
-);
-
 /// The state after an apply. New readers see it until the next apply is published.
 pub(super) struct PublishedState {
     pub(super) meta: LedgerMeta,
     pub(super) totals: Totals,
     pub(super) refunds_due: RefundsDue,
-    state: PinnedSnapshot,
+    pub(super) layers: Layers,
     watermarks: Watermarks,
 }
 
 impl PublishedState {
     pub(super) fn new(
-        generation: &Arc<Generation>,
+        layers: Layers,
         meta: LedgerMeta,
-        totals: Totals,
         refunds_due: RefundsDue,
-        passed: Watermarks,
-    ) -> Self {
-        let state = PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
-        Self { meta, totals, refunds_due, state, watermarks: passed }
-    }
-
-    /// Loads the state from the database.
-    pub(super) fn load(generation: &Arc<Generation>) -> Result<Self, StorageError> {
-        let db: &DB = generation;
-        let meta = db.find(&keys::META)?.map(|bytes| decode_meta(&bytes)).transpose()?.unwrap_or_default();
-        let (totals, passed) = (totals(&Records::real(db))?, Watermarks::default());
-        let refunds_due = RefundsDue::count(&Records::real(db), &passed)?;
-        Ok(Self::new(generation, meta, totals, refunds_due, passed))
-    }
-
-    pub(super) fn state(&self) -> &Snapshot<'_> {
-        self.state.borrow_dependent()
+        watermarks: Watermarks,
+    ) -> Result<Self, StorageError> {
+        Ok(Self { meta, totals: totals(&Records::real(&layers))?, refunds_due, layers, watermarks })
     }
 
     pub(super) fn database(&self) -> &DB {
-        self.state.borrow_owner()
+        self.layers.generation()
     }
 
     pub(super) fn watermarks(&self) -> Watermarks {
@@ -135,7 +111,7 @@ impl RocksView {
         Self { published: Arc::clone(&self.published), drill }
     }
 
-    pub(super) fn records(&self) -> Records<'_, Snapshot<'_>> {
+    pub(super) fn records(&self) -> Records<'_, Layers> {
         Records { source: self.state(), drill: self.drill }
     }
 
@@ -168,8 +144,8 @@ impl RocksView {
         &self.published.refunds_due
     }
 
-    pub(super) fn state(&self) -> &Snapshot<'_> {
-        self.published.state()
+    pub(super) fn state(&self) -> &Layers {
+        &self.published.layers
     }
 }
 
@@ -187,11 +163,11 @@ impl LedgerView for RocksView {
     type Error = StorageError;
 
     fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        self.records().find(keys::series(code))?.map(|bytes| decode_series(&bytes)).transpose()
+        series(&self.records(), code)
     }
 
     fn first_series(&self) -> Result<Option<Series>, StorageError> {
-        Ok(self.all_series()?.into_iter().next())
+        Ok(first_series(&self.records(), 1)?.pop())
     }
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
@@ -251,24 +227,33 @@ impl LedgerView for RocksView {
     }
 }
 
+/// The metadata as of the last flush.
+pub(super) fn stored_meta(db: &DB) -> Result<LedgerMeta, StorageError> {
+    Ok(Records::real(db).read(keys::META.to_vec(), decode_meta)?.unwrap_or_default())
+}
+
+pub(super) fn series(source: &Records<'_, impl ReadSource>, code: SeriesCode) -> Result<Option<Series>, StorageError> {
+    source.read(keys::series(code), decode_series)
+}
+
 pub(super) fn order(source: &Records<'_, impl ReadSource>, id: OrderId) -> Result<Option<Order>, StorageError> {
-    source.find(keys::order(id))?.map(|bytes| decode_order(&bytes)).transpose()
+    source.read(keys::order(id), decode_order)
 }
 
 pub(super) fn payment(source: &Records<'_, impl ReadSource>, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-    source.find(keys::payment(name))?.map(|bytes| decode_payment(&bytes)).transpose()
+    source.read(keys::payment(name), decode_payment)
 }
 
 pub(super) fn refund(source: &Records<'_, impl ReadSource>, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-    source.find(keys::refund(payment))?.map(|bytes| decode_refund(&bytes)).transpose()
+    source.read(keys::refund(payment), decode_refund)
 }
 
 pub(super) fn alias(source: &Records<'_, impl ReadSource>, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-    source.find(keys::alias(alias))?.map(|value| keys::decode_alias_value(&value)).transpose()
+    source.read(keys::alias(alias), keys::decode_alias_value)
 }
 
 pub(super) fn correction(source: &Records<'_, impl ReadSource>, entry: Place) -> Result<Option<Correction>, StorageError> {
-    source.find(keys::correction(entry))?.map(|bytes| decode_correction(&bytes)).transpose()
+    source.read(keys::correction(entry), decode_correction)
 }
 
 pub(super) fn stamping(
@@ -276,11 +261,11 @@ pub(super) fn stamping(
     order: OrderId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
-    source.find(keys::stamping(order, document))?.map(|bytes| decode_stamping(&bytes)).transpose()
+    source.read(keys::stamping(order, document), decode_stamping)
 }
 
 pub(super) fn policy(source: &Records<'_, impl ReadSource>, version: u32) -> Result<Option<Policy>, StorageError> {
-    source.find(keys::policy(version))?.map(|bytes| decode_policy(&bytes)).transpose()
+    source.read(keys::policy(version), decode_policy)
 }
 
 pub(super) fn document(
@@ -288,7 +273,7 @@ pub(super) fn document(
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<DocumentDigest>, StorageError> {
-    source.find(keys::document(series, number))?.map(|value| keys::decode_document_value(&value)).transpose()
+    source.read(keys::document(series, number), keys::decode_document_value)
 }
 
 pub(super) fn refunds_due(
@@ -307,7 +292,7 @@ pub(super) fn refunds_due(
     while found.len() < limit
         && let Some(key) = cursor.value()
     {
-        let record = source.find(key.to_vec())?.map(|bytes| decode_refund(&bytes)).transpose()?;
+        let record = source.read(key.to_vec(), decode_refund)?;
         // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
         // before the drill does.
         let due = record.filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
@@ -325,14 +310,20 @@ pub(super) fn refunds_due(
 }
 
 pub(super) fn totals(source: &Records<'_, impl ReadSource>) -> Result<Totals, StorageError> {
-    Ok(source.find(keys::TOTALS.to_vec())?.map(|bytes| decode_totals(&bytes)).transpose()?.unwrap_or_default())
+    Ok(source.read(keys::TOTALS.to_vec(), decode_totals)?.unwrap_or_default())
 }
 
 pub(super) fn all_series(source: &Records<'_, impl ReadSource>) -> Result<Vec<Series>, StorageError> {
+    first_series(source, usize::MAX)
+}
+
+pub(super) fn first_series(source: &Records<'_, impl ReadSource>, limit: usize) -> Result<Vec<Series>, StorageError> {
     let mut cursor = source.range(Table::Series.start(), Table::Series.end());
     cursor.seek_to_first();
     let mut found = Vec::new();
-    while let Some(bytes) = cursor.value() {
+    while found.len() < limit
+        && let Some(bytes) = cursor.value()
+    {
         found.push(decode_series(bytes)?);
         cursor.next();
     }
@@ -378,18 +369,11 @@ pub(super) fn holder(
     number: StampNumber,
 ) -> Result<Option<OrderId>, StorageError> {
     let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
-    let mut cursor = source.range(first_of_series, Table::Holders.end());
     // Ranges do not overlap, so only the last one that starts at or before the number can contain
     // it.
-    cursor.seek_for_prev(keys::holder(series, number));
-    let found = match cursor.item() {
-        None => None,
-        Some((key, value)) => {
-            let first = keys::decode_holder_first(key)?;
-            let (id, quantity) = keys::decode_holder_value(value)?;
-            (number.get() - first < u64::from(quantity)).then_some(id)
-        }
-    };
-    cursor.status().map_err(rocks("read the ledger"))?;
-    Ok(found)
+    let found = source.range(first_of_series, keys::successor(&keys::holder(series, number))).read_last(|key, value| {
+        let (first, (id, quantity)) = (keys::decode_holder_first(key)?, keys::decode_holder_value(value)?);
+        Ok((number.get() - first < u64::from(quantity)).then_some(id))
+    });
+    found?.unwrap_or(Ok(None))
 }

@@ -1,35 +1,33 @@
 //! Writer thread of the ledger. It runs applies, checkpoints and installs in the order in which
 //! they were queued.
 //!
-//! An apply is one write batch with the records, their indexes, and the metadata that has the
-//! applied position. The new state is published to readers after the write.
+//! An apply writes the records and their indexes to the write buffer, and then publishes the new
+//! state to readers. A flush starts only between two applies.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::iter::once;
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::Receiver;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use rocksdb::WriteBatch;
 use rocksdb::checkpoint::Checkpoint;
 use tokio::sync::oneshot;
 
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
-use super::scan::digest_of_database;
-use super::source::Records;
-use super::stored_values::StoredValues;
+use super::source::{ReadSource, Records};
 use super::view::{self, PublishedState, RocksView, Watermarks};
-use super::writer_view::{WriterState, WriterView};
-use super::{Generation, RecentDigests, RefundsDue, indexes};
-use crate::domain::ledger::Edit;
-use crate::domain::{Change, DrillId, LedgerTime, LedgerView, Overlay, Reply};
+use super::write_behind::WriteBehind;
+use super::writer_view::WriterView;
+use super::{Generation, RecentDigests, RefundsDue, account_index, indexes};
+use crate::domain::{Change, Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use crate::limits;
 use crate::planted::Bug;
-use crate::storage::apply::apply_entry_to_stored;
-use crate::storage::codec::encode_meta;
+use crate::storage::apply::{DecidedEntry, decide_entry};
+use crate::storage::digest::EncodedRecord;
 use crate::storage::files::{remove_dir, rocks};
 use crate::storage::keys::Table;
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
@@ -43,23 +41,48 @@ pub(super) enum Job {
     /// whatever it cannot read.
     HasExpired(LedgerTime, ResultSender<bool>),
     DrillsWithExpired(LedgerTime, ResultSender<Vec<DrillId>>),
+    Flush(ResultSender<()>),
     /// The directory must not exist yet.
     Checkpoint(PathBuf, ResultSender<LedgerMeta>),
     Install(RocksSnapshot, ResultSender<LedgerMeta>),
 }
 
+/// The worker, which a caller may borrow while its thread is idle.
+pub(super) struct SharedWorker {
+    pub(super) worker: Mutex<Worker>,
+    pub(super) unfinished_jobs: AtomicUsize,
+}
+
+impl SharedWorker {
+    /// Applies a few orders and payments on the caller's thread, which costs less than waking
+    /// another. Returns `None`, with nothing changed, if that could block or overtake a job.
+    pub(super) fn try_apply(&self, entries: &[CommittedEntry]) -> Option<Result<Vec<Reply>, StorageError>> {
+        let [entry @ CommittedEntry { body: EntryBody::Commands(batch), .. }] = entries else { return None };
+        // These commands read no ranges, and change nothing that must be flushed.
+        let is_sale = |command: &Command| {
+            matches!(
+                command.in_ledger().1,
+                Command::PlaceOrder { .. } | Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. }
+            )
+        };
+        let is_short =
+            (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len()) && batch.commands.iter().all(is_sale);
+        if !is_short || self.unfinished_jobs.load(Ordering::SeqCst) > 0 || Bug::AppliedIndexWrittenSeparately.is_active() {
+            return None;
+        }
+        self.worker.try_lock().filter(|worker| worker.failed.is_none() && !worker.store.is_full())?.apply_in_memory(entry)
+    }
+}
+
 pub(super) struct Worker {
     ledger_dir: PathBuf,
-    generation: Arc<Generation>,
+    store: WriteBehind,
     meta: LedgerMeta,
-    real: WriterState,
-    /// The drills that were used most recently.
-    drills: BTreeMap<DrillId, WriterState>,
     refunds_due: RefundsDue,
-    published: Arc<ArcSwap<PublishedState>>,
+    pub(super) published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
-    /// Set after a failure, which leaves the contents of the database unknown.
+    /// Set after a failure, which leaves the contents of the store unknown.
     failed: Option<StorageError>,
 }
 
@@ -68,54 +91,89 @@ fn is_joint(entry: &CommittedEntry) -> bool {
     matches!(&entry.body, EntryBody::Membership(membership) if membership.voter_sets.len() > 1)
 }
 
+/// Migrates a generation that was just opened, and loads its state.
+fn load(generation: Generation) -> Result<(WriteBehind, PublishedState), StorageError> {
+    let meta = view::stored_meta(&generation)?;
+    account_index::complete(&generation, &meta)?;
+    let (store, passed) = (WriteBehind::new(&Arc::new(generation)), Watermarks::default());
+    let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
+    let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
+    Ok((store, state))
+}
+
 impl Worker {
     pub(super) fn new(
         ledger_dir: &Path,
-        generation: Arc<Generation>,
-        published: &Arc<ArcSwap<PublishedState>>,
+        generation: Generation,
         recent_digests: &RecentDigests,
         snapshots: &Arc<Snapshots>,
     ) -> Result<Self, StorageError> {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
-        let real = WriterState::load(&Records::real(&**generation))?;
-        let (meta, refunds_due) = {
-            let start = published.load();
-            (start.meta.clone(), start.refunds_due)
-        };
+        let (store, state) = load(generation)?;
+        reset_digests(recent_digests, &state.meta);
         Ok(Self {
             ledger_dir: ledger_dir.to_owned(),
-            generation,
-            meta,
-            real,
-            drills: BTreeMap::new(),
-            refunds_due,
-            published: Arc::clone(published),
+            store,
+            meta: state.meta.clone(),
+            refunds_due: state.refunds_due,
+            published: Arc::new(ArcSwap::from_pointee(state)),
             recent_digests: Arc::clone(recent_digests),
             snapshots: Arc::clone(snapshots),
             failed: None,
         })
     }
 
-    pub(super) fn run(mut self, jobs: &Receiver<Job>) {
-        // A job runs even if its caller has stopped waiting, so a failed send is not an error.
-        while let Ok(job) = jobs.recv() {
-            match job {
-                Job::Apply(entries, reply) => {
-                    let replies = self.unless_failed(|worker| worker.apply(&entries));
-                    crash_point::reach("ledger.apply.before_answer");
-                    if entries.iter().any(is_joint) {
-                        crash_point::reach("ledger.apply.joint");
-                    }
-                    let _ = reply.send(replies);
-                }
-                Job::HasExpired(now, reply) => drop(reply.send(self.unless_failed(|worker| worker.has_expired(now)))),
-                Job::DrillsWithExpired(now, reply) => {
-                    drop(reply.send(self.unless_failed(|worker| worker.drills_with_expired(now))))
-                }
-                Job::Checkpoint(dir, reply) => drop(reply.send(self.unless_failed(|worker| worker.checkpoint(&dir)))),
-                Job::Install(snapshot, reply) => drop(reply.send(self.install(&snapshot))),
+    pub(super) fn run(shared: &SharedWorker, jobs: &Receiver<Job>) {
+        let mut checked_at = Instant::now();
+        loop {
+            let job = jobs.recv_timeout(limits::LEDGER_POLL_INTERVAL);
+            let mut worker = shared.worker.lock();
+            if worker.store.is_flush_done() {
+                let _reported_to_the_next_job = worker.unless_failed(Self::finish_flush);
             }
+            if checked_at.elapsed() >= limits::LEDGER_POLL_INTERVAL {
+                let _reported_to_the_next_job = worker.unless_failed(Self::tick);
+                checked_at = Instant::now();
+            }
+            match job {
+                Ok(job) => {
+                    worker.handle(job);
+                    shared.unfinished_jobs.fetch_sub(1, Ordering::SeqCst);
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                // If this fails, the next start replays more of the log.
+                Err(RecvTimeoutError::Disconnected) => return drop(worker.unless_failed(Self::flush)),
+            }
+        }
+    }
+
+    fn tick(&mut self) -> Result<(), StorageError> {
+        self.store.generation().check_compactions()?;
+        if self.store.is_overdue() { self.store.start_flush(&self.meta, |_, flushed| flushed) } else { Ok(()) }
+    }
+
+    /// A job runs even if its caller has stopped waiting, so a failed send is not an error.
+    fn handle(&mut self, job: Job) {
+        match job {
+            Job::Apply(entries, reply) => {
+                let replies = self.unless_failed(|worker| worker.apply(&entries));
+                crash_point::reach("ledger.apply.before_answer");
+                if entries.iter().any(is_joint) {
+                    crash_point::reach("ledger.apply.joint");
+                }
+                let _ = reply.send(replies);
+            }
+            Job::HasExpired(now, reply) => drop(reply.send(self.unless_failed(|worker| worker.has_expired(now)))),
+            Job::DrillsWithExpired(now, reply) => {
+                drop(reply.send(self.unless_failed(|worker| worker.drills_with_expired(now))))
+            }
+            Job::Flush(reply) => drop(reply.send(self.unless_failed(Self::flush))),
+            Job::Checkpoint(dir, reply) => match self.unless_failed(Self::finish_flush) {
+                Ok(()) => self.failed = self.start_checkpoint(dir, reply).err(),
+                Err(error) => drop(reply.send(Err(error))),
+            },
+            Job::Install(snapshot, reply) => drop(reply.send(self.install(&snapshot))),
         }
     }
 
@@ -133,147 +191,146 @@ impl Worker {
     }
 
     fn drills_with_expired(&self, now: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
-        let (source, mut found) = (&**self.generation, Vec::new());
-        let mut cursor = Records::real(source).range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
+        let (view, mut found) = (RocksView::new(self.published.load_full()), Vec::new());
+        let mut cursor = view.records().range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
         cursor.seek_to_first();
         while let Some(key) = cursor.key() {
-            let (drill, fresh) = (keys::decode_drill(key)?, Watermarks::default());
-            let passed = self.drills.get(&drill).map_or(&fresh, |state| &state.passed);
-            let expiring =
-                view::expiring(&Records { source, drill: Some(drill) }, now, 1, passed, self.real.totals.ledger_time)?;
-            found.extend(expiring.first().map(|_| drill));
+            let drill = keys::decode_drill(key)?;
+            found.extend(view.of_ledger(Some(drill)).expiring(now, 1)?.first().map(|_| drill));
             cursor.next();
         }
         cursor.status().map_err(rocks("read the ledger"))?;
         Ok(found)
     }
 
-    /// Loads the drills that `entries` have commands for, and drops others beyond the limit.
-    fn load_drills(&mut self, entries: &[CommittedEntry]) -> Result<(), StorageError> {
-        let batches =
-            entries.iter().filter_map(|entry| if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None });
-        let needed: BTreeSet<DrillId> =
-            batches.flat_map(|batch| &batch.commands).filter_map(|command| command.in_ledger().0).collect();
-        for drill in &needed {
-            if !self.drills.contains_key(drill) {
-                self.drills.insert(*drill, WriterState::load(&Records { source: &**self.generation, drill: Some(*drill) })?);
-            }
-        }
-        while self.drills.len() > limits::RESIDENT_DRILLS_MAX {
-            let unneeded = self.drills.iter().filter(|(drill, _)| !needed.contains(drill));
-            let Some((&idlest, _)) = unneeded.min_by_key(|(_, state)| state.totals.ledger_time) else { break };
-            self.drills.remove(&idlest);
-        }
-        Ok(())
-    }
-
     fn apply(&mut self, entries: &[CommittedEntry]) -> Result<Vec<Vec<Reply>>, StorageError> {
-        self.load_drills(entries)?;
+        let before = self.published.load_full();
         // Readers advance the watermarks too.
-        self.real.passed = self.published.load().watermarks();
-        let read = StoredValues::default();
-        let base =
-            WriterView { records: Records::real(&**self.generation), state: &self.real, drills: &self.drills, read: &read };
-        let states = || once(&self.real).chain(self.drills.values());
-        let take_stored = |key: &[u8]| read.take(key).or_else(|| states().find_map(|state| state.resident.take(key)));
-        let mut overlay = Overlay::new(&base);
-        let mut meta = self.meta.clone();
-        let mut batch = WriteBatch::default();
+        let passed = before.watermarks();
         let mut digests = Vec::with_capacity(entries.len());
         let mut replies = Vec::with_capacity(entries.len());
-        let mut edits = Vec::with_capacity(entries.len());
         for entry in entries {
-            check_contiguous(&meta, entry)?;
-            let applied = apply_entry_to_stored(&mut overlay, &mut meta, entry, take_stored)?;
-            for record in &applied.records {
-                if record.value.is_empty() { batch.delete(&record.key) } else { batch.put(&record.key, &record.value) }
-            }
-            batch.put(&applied.audit.key, &applied.audit.value);
-            indexes::update(&mut batch, &applied.edits);
-            edits.push(applied.edits);
-            digests.push((entry.position.index, meta.digest));
-            replies.push(applied.replies);
+            check_contiguous(&self.meta, entry)?;
+            let base = WriterView { records: Records::real(&self.store), passed: Some(&passed) };
+            let decided = decide_entry(&mut Overlay::new(&base), &mut self.meta, entry)?;
+            self.write(&decided)?;
+            digests.push((entry.position.index, self.meta.digest));
+            replies.push(decided.replies);
         }
-        // Planted bug 10: the applied position is written with the next apply.
-        batch.put(keys::META, encode_meta(if Bug::AppliedIndexWrittenSeparately.is_active() { &self.meta } else { &meta }));
-        crash_point::reach("ledger.apply.before_write");
-        self.generation.write(batch).map_err(rocks("write the ledger"))?;
-        self.meta = meta;
-        for edit in edits.into_iter().flatten() {
-            self.update_caches(edit)?;
+        // A starting node reads these before it replays its log, so they must be on disk.
+        let must_be_on_disk = self.meta.membership != before.meta.membership || self.meta.cluster != before.meta.cluster;
+        if must_be_on_disk || self.store.is_full() {
+            self.store.start_flush(&self.meta, |_, flushed| flushed)?;
+        } else if Bug::AppliedIndexWrittenSeparately.is_active() && !self.store.is_flushing() {
+            // Planted bug 10: records reach the disk before their applied position.
+            self.store.start_flush(&before.meta, |_, flushed| flushed)?;
         }
-        self.publish();
+        if must_be_on_disk {
+            self.store.finish_flush()?;
+        }
+        self.publish(passed)?;
         push_digests(&self.recent_digests, &digests);
         Ok(replies)
     }
 
-    /// Updates the in-memory state with an edit that was just written.
-    fn update_caches(&mut self, written: Edit) -> Result<(), StorageError> {
-        if let Some(Change::Refund(before)) = &written.before {
-            self.refunds_due.remove(before);
+    /// Returns `None`, with nothing changed, if the entry needs a record from the database.
+    fn apply_in_memory(&mut self, entry: &CommittedEntry) -> Option<Result<Vec<Reply>, StorageError>> {
+        check_contiguous(&self.meta, entry).ok()?;
+        let mut meta = self.meta.clone();
+        self.store.is_memory_only = true;
+        let base = WriterView { records: Records::real(&self.store), passed: None };
+        let decided = decide_entry(&mut Overlay::new(&base), &mut meta, entry);
+        self.store.is_memory_only = false;
+        // The ledger thread meets any real error again, and reports it.
+        let decided = decided.ok()?;
+        // A panic must not leave half an entry for a later flush.
+        self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
+        self.meta = meta;
+        self.failed = self.write(&decided).and_then(|()| self.publish(self.published.load().watermarks())).err();
+        if let Some(error) = &self.failed {
+            return Some(Err(error.clone()));
         }
-        if let Change::Refund(refund) = &written.after {
-            self.refunds_due.add(refund);
-        }
-        let source = &**self.generation;
-        match written.after {
-            Change::Drill(drill) => {
-                let state = self.drills.get_mut(&drill.0).expect("the drills of an apply are loaded before it");
-                state.written(&Records { source, drill: Some(drill.0) }, drill.1)
+        push_digests(&self.recent_digests, &[(entry.position.index, self.meta.digest)]);
+        crash_point::reach("ledger.apply.before_answer");
+        Some(Ok(decided.replies))
+    }
+
+    /// Writes an entry's records and their indexes, and updates the digest.
+    fn write(&mut self, DecidedEntry { edits, audit, .. }: &DecidedEntry) -> Result<(), StorageError> {
+        crash_point::reach("ledger.apply.before_write");
+        let (buffer, digest) = (self.store.buffer(), &mut self.meta.digest);
+        let mut record = EncodedRecord::default();
+        for edit in edits {
+            record.encode(&edit.after);
+            let EncodedRecord { key, value } = &record;
+            // The digest must lose exactly the bytes that it gained. Another version of the program
+            // may have encoded the same record differently.
+            if edit.before.is_some() {
+                self.store.find(key, |old| digest.remove(key, old))?;
             }
-            change => self.real.written(&Records::real(source), change),
+            if value.is_empty() {
+                buffer.delete(key);
+            } else {
+                digest.add(key, value);
+                buffer.put(key, value);
+            }
+            if let Some(Change::Refund(before)) = &edit.before {
+                self.refunds_due.remove(before);
+            }
+            if let Change::Refund(refund) = &edit.after {
+                self.refunds_due.add(refund);
+            }
         }
+        indexes::update(buffer, edits);
+        buffer.put(&audit.key, &audit.value);
+        Ok(())
     }
 
-    fn publish(&self) {
-        let (totals, passed) = (self.real.totals.clone(), self.real.passed.clone());
-        self.published.store(Arc::new(PublishedState::new(
-            &self.generation,
-            self.meta.clone(),
-            totals,
-            self.refunds_due,
-            passed,
-        )));
+    fn publish(&self, passed: Watermarks) -> Result<(), StorageError> {
+        self.published.store(Arc::new(PublishedState::new(self.store.pinned(), self.meta.clone(), self.refunds_due, passed)?));
+        Ok(())
     }
 
-    /// Hard-links the database's files into `dir`. RocksDB flushes its memtables first, so the
-    /// checkpoint needs no write-ahead log and the ledger is durable up to this point. Purging the
-    /// Raft log depends on that.
-    fn checkpoint(&mut self, dir: &Path) -> Result<LedgerMeta, StorageError> {
+    fn flush(&mut self) -> Result<(), StorageError> {
+        self.store.start_flush(&self.meta, |_, flushed| flushed)?;
+        self.finish_flush()
+    }
+
+    /// Publishes the same state again, so that the flushed buffer is freed.
+    fn finish_flush(&mut self) -> Result<(), StorageError> {
+        self.store.finish_flush()?;
+        self.publish(self.published.load().watermarks())
+    }
+
+    /// Flushes, and hard-links the database's files into `dir`, while applies go on. The ledger is
+    /// then on disk up to this point. Purging the Raft log depends on that.
+    fn start_checkpoint(&mut self, dir: PathBuf, reply: ResultSender<LedgerMeta>) -> Result<(), StorageError> {
+        let meta = self.meta.clone();
         #[cfg(feature = "planted-bugs")]
-        self.generation.put(keys::META, encode_meta(&self.meta)).map_err(rocks("write the ledger"))?;
-        let checkpoint = Checkpoint::new(&self.generation).map_err(rocks("checkpoint the ledger"))?;
-        checkpoint.create_checkpoint(dir).map_err(rocks("checkpoint the ledger"))?;
-        Ok(self.meta.clone())
+        account_index::mark_complete(self.store.buffer(), &meta);
+        self.store.start_flush(&self.meta, move |db, flushed| {
+            let link =
+                |()| Checkpoint::new(db).and_then(|it| it.create_checkpoint(dir)).map_err(rocks("checkpoint the ledger"));
+            let linked = flushed.and_then(link);
+            let _ = reply.send(linked.clone().map(|()| meta));
+            linked
+        })
     }
 
     /// Replaces the ledger with a snapshot. Nothing changes before the switch of `CURRENT`, so a
     /// rejected snapshot leaves the ledger intact.
     fn install(&mut self, snapshot: &RocksSnapshot) -> Result<LedgerMeta, StorageError> {
-        if let Some(error) = &self.failed {
-            return Err(error.clone());
-        }
-        let number = self.generation.number + 1;
-        let generation = match self.build_generation(number, snapshot) {
-            Ok(generation) => generation,
-            Err(error) => {
-                let _left_for_the_next_start = remove_dir(&Generation::path(&self.ledger_dir, number));
-                return Err(error);
-            }
-        };
+        self.unless_failed(Self::finish_flush)?;
+        let number = self.store.generation().number + 1;
+        let (store, next) = self.build_generation(number, snapshot).and_then(load).inspect_err(|_| {
+            let _left_for_the_next_start = remove_dir(&Generation::path(&self.ledger_dir, number));
+        })?;
         crash_point::reach("snapshot.install.after_verify");
-        let real = WriterState::load(&Records::real(&**generation))?;
-        let next = PublishedState::load(&generation)?;
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
-        if let Err(error) = generation.make_current(&self.ledger_dir, before_rename) {
-            // It is unknown which generation the next start will use, so the worker must stop.
-            self.failed = Some(error.clone());
-            return Err(error);
-        }
+        // After a failure it is unknown which generation the next start will use.
+        self.unless_failed(|worker| store.generation().make_current(&worker.ledger_dir, before_rename))?;
         crash_point::reach("snapshot.install.after_switch");
-        let replaced = std::mem::replace(&mut self.generation, generation);
-        replaced.retire();
-        (self.real, self.drills) = (real, BTreeMap::new());
+        std::mem::replace(&mut self.store, store).generation().retire();
         (self.meta, self.refunds_due) = (next.meta.clone(), next.refunds_due);
         self.published.store(Arc::new(next));
         reset_digests(&self.recent_digests, &self.meta);
@@ -282,20 +339,18 @@ impl Worker {
         Ok(self.meta.clone())
     }
 
-    /// Builds a generation from the snapshot and verifies it against the manifest.
-    fn build_generation(&self, number: u64, snapshot: &RocksSnapshot) -> Result<Arc<Generation>, StorageError> {
+    /// Builds a generation from the snapshot, which verifies its files and its digest.
+    fn build_generation(&self, number: u64, snapshot: &RocksSnapshot) -> Result<Generation, StorageError> {
         // Remove the leftovers of a failed attempt. Other generations stay, because a replaced one
         // may still have readers.
         let dir = Generation::path(&self.ledger_dir, number);
         remove_dir(&dir)?;
         snapshot.copy_to(&dir)?;
-        let generation = Arc::new(Generation::open(&self.ledger_dir, number)?);
-        let stored = PublishedState::load(&generation)?.meta;
-        let scanned = digest_of_database(&generation)?;
-        let promised = snapshot.meta();
-        if stored != *promised || scanned != promised.digest {
+        let generation = Generation::open(&self.ledger_dir, number, self.store.generation().memory)?;
+        let (stored, promised) = (view::stored_meta(&generation)?, snapshot.meta());
+        if stored != *promised {
             let cause = format!(
-                "the manifest has digest {}, but the ledger stores {} and its records hash to {scanned}",
+                "the manifest has digest {}, but the ledger stores other metadata, with {}",
                 promised.digest, stored.digest
             );
             return Err(StorageError::Corrupt { what: format!("snapshot {}", snapshot.name()), cause });
@@ -315,7 +370,7 @@ fn check_contiguous(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), Sto
 }
 
 /// Resets the recent digests after an open or an install, when earlier digests are unknown.
-pub(super) fn reset_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
+fn reset_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
     recent.lock().clear();
     push_digests(recent, meta.applied.map(|applied| (applied.index, meta.digest)).as_slice());
 }

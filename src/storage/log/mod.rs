@@ -14,6 +14,7 @@
 //!
 //! Entries that are queued but not yet written cannot be read here. Consensus keeps them in memory.
 
+mod options;
 mod recovery;
 mod repair;
 pub(super) mod sweeper;
@@ -28,21 +29,19 @@ use std::time::Instant;
 use bytes::Bytes;
 use prost::Message;
 use rocksdb::statistics::Ticker;
-use rocksdb::{
-    BlockBasedOptions, Cache, DB, DBCompressionType, DBRawIterator, DBRecoveryMode, Options, ReadOptions, WriteBatch,
-    WriteOptions,
-};
+use rocksdb::{DB, DBRawIterator, Options, ReadOptions, WriteBatch, WriteOptions};
 
 use super::codec::corrupt;
 use super::files::{io, rocks};
 use super::{
-    LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, StoreDiagnostics, StoreStats, Vote, WriteCallback,
-    crash_point, keys,
+    LogPosition, LogRecord, LogState, LogStore, LogWrite, MemoryBudget, StorageError, StoreDiagnostics, StoreStats, Vote,
+    WriteCallback, crash_point, keys,
 };
 use crate::counters::Histogram;
 use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
+use options::options;
 use sweeper::Sweeper;
 
 pub use recovery::LAST_WRITE;
@@ -87,14 +86,18 @@ impl RocksLog {
     /// # Errors
     /// The log is corrupt or has a gap.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
-        Self::open_with(&options(), dir)
+        Self::open_with_memory(dir, MemoryBudget::default())
+    }
+
+    pub(super) fn open_with_memory(dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
+        Self::open_with(&options(memory), dir)
     }
 
     /// Opens the log with a sync counter. Only for tests, because RocksDB's statistics have a cost.
     #[doc(hidden)]
     #[allow(clippy::missing_errors_doc)]
     pub fn open_counting_syncs(dir: &Path) -> Result<(Self, SyncCount), StorageError> {
-        let mut options = options();
+        let mut options = options(MemoryBudget::default());
         options.enable_statistics();
         Ok((Self::open_with(&options, dir)?, SyncCount(options)))
     }
@@ -309,26 +312,6 @@ fn size_bytes(write: &LogWrite) -> usize {
         LogWrite::Append(records) => records.iter().map(|record| record.bytes.len()).sum(),
         _ => 0,
     }
-}
-
-fn options() -> Options {
-    let mut options = Options::default();
-    options.create_if_missing(true);
-    options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
-    options.set_track_and_verify_wals_in_manifest(true);
-    options.set_compression_type(DBCompressionType::None);
-    options.set_write_buffer_size(limits::LOG_WRITE_BUFFER_BYTES);
-    options.set_max_write_buffer_number(limits::LOG_WRITE_BUFFERS);
-    options.set_max_background_jobs(limits::LOG_BACKGROUND_JOBS);
-    options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
-    options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
-    options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
-    options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
-    let mut table = BlockBasedOptions::default();
-    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
-    table.set_block_cache(&Cache::new_lru_cache(limits::LOG_BLOCK_CACHE_BYTES));
-    options.set_block_based_table_factory(&table);
-    options
 }
 
 fn message<M: Message + Default>(db: &impl Get, key: &[u8], what: &str) -> Result<Option<M>, StorageError> {

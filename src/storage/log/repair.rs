@@ -83,7 +83,7 @@ impl DamagedWrite {
 
 /// Opens the log read-only, up to the damaged write, and reads every entry.
 fn verify_rest(dir: &Path) -> Result<LogState, StorageError> {
-    let mut options = options();
+    let mut options = options(crate::storage::MemoryBudget::default());
     options.create_if_missing(false);
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     let db = DB::open_for_read_only(&options, dir, false).map_err(rocks("open the log"))?;

@@ -12,7 +12,8 @@ use crate::limits;
 use crate::storage::codec::{corrupt, decode_entry};
 use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
 use crate::storage::{
-    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, RocksLedger, StorageError, apply_entry,
+    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget, RocksLedger, StorageError,
+    apply_entry,
 };
 
 /// The state after the last entry that a node knows to be committed.
@@ -52,7 +53,7 @@ impl StoppedNode {
         let unusable = |cause| StorageError::Unusable(format!("{} {cause}", path.display()));
         let identity = DataDir::identity_at(path)?.ok_or_else(|| unusable("is not a data directory: it has no NODE file"))?;
         let data = DataDir::open(path, identity.node_id)?;
-        let ledger = data.open_ledger()?;
+        let ledger = data.open_ledger(MemoryBudget::default())?;
         let view = ledger.view();
         let series = view.all_series()?.into_iter().map(|series| (series.code, series)).collect();
         let mut committed = Committed { meta: ledger.meta(), totals: view.totals()?, series };
@@ -102,7 +103,7 @@ impl StoppedNode {
 
 /// Returns the log's entries after the ledger's last, and the log's commit index.
 async fn unapplied_entries(data: &DataDir, ledger: &LedgerMeta) -> Result<(Vec<CommittedEntry>, Option<u64>), StorageError> {
-    let log = data.open_log()?;
+    let log = data.open_log(MemoryBudget::default())?;
     let state = log.read_state()?;
     check_no_gap(&state, ledger)?;
     let [first, end] = [ledger.applied, state.last].map(|position| position.map_or(0, |position| position.index + 1));

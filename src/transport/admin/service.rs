@@ -221,7 +221,10 @@ impl AdminService for Admin {
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::order_filter(request).map_err(Failure::from)?;
                 let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
-                let read = move |view: &RocksView, from: &[u8]| view.orders_page(from, size, |order| filter.matches(order));
+                let read = move |view: &RocksView, from: &[u8]| match &filter.account {
+                    Some(account) => view.account_orders_page(account, from, size, |order| filter.matches(order)),
+                    None => view.orders_page(from, size, |order| filter.matches(order)),
+                };
                 let (mark, orders, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
                 let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
                 Ok(Response::new(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token }))

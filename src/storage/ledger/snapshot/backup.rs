@@ -144,7 +144,7 @@ impl OfflineLedger {
     /// # Errors
     /// A record could not be read.
     pub fn summary(&self) -> Result<LedgerSummary, StorageError> {
-        let meta = self.0.find(&keys::META)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
+        let meta = self.0.find(&keys::META, <[u8]>::to_vec)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
         let totals = view::totals(&Records::real(&self.0))?;
         Ok(LedgerSummary {
             meta: decode_meta(&meta)?,

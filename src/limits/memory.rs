@@ -1,0 +1,35 @@
+//! The division of one memory setting among the stores' caches and write buffers.
+
+use crate::limits;
+
+/// Bytes for the caches and write buffers of the log and the ledger together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MemoryBudget(pub usize);
+
+impl Default for MemoryBudget {
+    fn default() -> Self {
+        Self(limits::STORAGE_MEMORY_BYTES)
+    }
+}
+
+impl MemoryBudget {
+    /// One of the ledger's two write buffers.
+    pub(crate) fn ledger_buffer_bytes(self) -> usize {
+        (self.0 / 8).min(limits::LEDGER_WRITE_BUFFER_BYTES)
+    }
+
+    /// One of the log's memtables.
+    pub(crate) fn log_buffer_bytes(self) -> usize {
+        (self.0 / 16).min(limits::LOG_WRITE_BUFFER_BYTES)
+    }
+
+    pub(crate) fn log_cache_bytes(self) -> usize {
+        (self.0 / 16).min(limits::LOG_BLOCK_CACHE_BYTES)
+    }
+
+    /// The rest, which is at least half. It also holds index blocks and Bloom filters.
+    pub(crate) fn ledger_cache_bytes(self) -> usize {
+        let log_buffers = limits::LOG_WRITE_BUFFERS.unsigned_abs() as usize * self.log_buffer_bytes();
+        self.0 - 2 * self.ledger_buffer_bytes() - log_buffers - self.log_cache_bytes()
+    }
+}

@@ -1,0 +1,286 @@
+//! Write buffer: the ledger's writes since its last flush, in memory.
+//!
+//! Writes are only appended, so a state is just a number of writes, and a reader ignores the later
+//! ones. A hash table serves look-ups. A table's keys are sorted only when a range read or the
+//! flush needs them, which makes a write much cheaper than one to a RocksDB memtable.
+//!
+//! One thread writes. No lock is held between calls, so a slow reader cannot delay it.
+
+use std::hash::BuildHasher;
+use std::ops::Range;
+use std::sync::Arc;
+
+use hashbrown::hash_table::Entry;
+use hashbrown::{DefaultHashBuilder, HashTable};
+use parking_lot::{Mutex, RwLock};
+
+use crate::storage::keys::{self, TABLE_COUNT};
+
+/// The memory that a write takes besides its key and value, in all the lists that refer to it.
+const WRITE_OVERHEAD_BYTES: usize = size_of::<Write>() + 16;
+
+/// A key with its value, which is `None` if the key was deleted.
+pub(super) type Item = (Vec<u8>, Option<Vec<u8>>);
+
+#[derive(Default)]
+pub(super) struct WriteBuffer {
+    writes: RwLock<Writes>,
+    /// A prefix of each of [`Writes::of_table`], ordered by key and then by age.
+    sorted: [Mutex<Vec<u32>>; TABLE_COUNT],
+    hasher: DefaultHashBuilder,
+}
+
+/// A write is known by its index in `list`.
+#[derive(Default)]
+struct Writes {
+    bytes: Vec<u8>,
+    list: Vec<Write>,
+    /// The hash and the newest write of each key in the tables that have look-ups.
+    newest: HashTable<(u32, u32)>,
+    of_table: [Vec<u32>; TABLE_COUNT],
+}
+
+struct Write {
+    key_start: u32,
+    value_start: u32,
+    end: u32,
+    /// The write of the same key before this one, or this one itself.
+    previous: u32,
+    kind: Kind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Put,
+    Insert,
+    Delete,
+}
+
+fn narrow(number: usize) -> u32 {
+    u32::try_from(number).expect("a write buffer is flushed long before it has 4 GiB")
+}
+
+/// The hash table uses both the low and the high bits.
+fn widen(hash: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(hash)
+}
+
+impl Write {
+    fn key<'a>(&self, bytes: &'a [u8]) -> &'a [u8] {
+        &bytes[self.key_start as usize..self.value_start as usize]
+    }
+}
+
+impl Writes {
+    fn key(&self, number: u32) -> &[u8] {
+        self.list[number as usize].key(&self.bytes)
+    }
+
+    fn value(&self, number: u32) -> Option<&[u8]> {
+        let write = &self.list[number as usize];
+        (write.kind != Kind::Delete).then(|| &self.bytes[write.value_start as usize..write.end as usize])
+    }
+
+    fn item(&self, number: u32) -> Item {
+        (self.key(number).to_vec(), self.value(number).map(<[u8]>::to_vec))
+    }
+
+    /// Merges the table's new writes into `sorted`, from the back, so that keys which arrive in
+    /// order move nothing.
+    fn sort(&self, table: usize, sorted: &mut Vec<u32>) {
+        let mut unmoved = sorted.len();
+        let mut new = self.of_table[table][unmoved..].to_vec();
+        new.sort_by_key(|number| self.key(*number));
+        sorted.resize(unmoved + new.len(), 0);
+        for (rank, number) in new.into_iter().enumerate().rev() {
+            let at = sorted[..unmoved].partition_point(|old| self.key(*old) <= self.key(number));
+            sorted.copy_within(at..unmoved, at + rank + 1);
+            (sorted[at + rank], unmoved) = (number, at);
+        }
+    }
+}
+
+impl WriteBuffer {
+    pub(super) fn with_capacity(bytes: usize) -> Self {
+        Self { writes: RwLock::new(Writes { bytes: Vec::with_capacity(bytes), ..Writes::default() }), ..Self::default() }
+    }
+
+    pub(super) fn size_bytes(&self) -> usize {
+        let writes = self.writes.read();
+        writes.bytes.len() + writes.list.len() * WRITE_OVERHEAD_BYTES
+    }
+
+    pub(super) fn put(&self, key: &[u8], value: &[u8]) {
+        self.write(Kind::Put, key, value);
+    }
+
+    /// Puts a key that the ledger does not have. If it is deleted before the flush, neither write
+    /// reaches the disk.
+    pub(super) fn insert(&self, key: &[u8], value: &[u8]) {
+        self.write(Kind::Insert, key, value);
+    }
+
+    pub(super) fn delete(&self, key: &[u8]) {
+        self.write(Kind::Delete, key, &[]);
+    }
+
+    fn hash(&self, key: &[u8]) -> u32 {
+        (self.hasher.hash_one(key) >> 32) as u32
+    }
+
+    fn write(&self, kind: Kind, key: &[u8], value: &[u8]) {
+        let Writes { bytes, list, newest, of_table } = &mut *self.writes.write();
+        let number = narrow(list.len());
+        let mut previous = number;
+        if keys::has_look_ups(key[0]) {
+            let hash = self.hash(key);
+            let is_same = |other: &(u32, u32)| other.0 == hash && list[other.1 as usize].key(bytes) == key;
+            match newest.entry(widen(hash), is_same, |other| widen(other.0)) {
+                Entry::Occupied(entry) => previous = std::mem::replace(&mut entry.into_mut().1, number),
+                Entry::Vacant(entry) => drop(entry.insert((hash, number))),
+            }
+        }
+        let (key_start, value_start) = (narrow(bytes.len()), narrow(bytes.len() + key.len()));
+        bytes.extend_from_slice(key);
+        bytes.extend_from_slice(value);
+        list.push(Write { key_start, value_start, end: narrow(bytes.len()), previous, kind });
+        of_table[usize::from(key[0])].push(number);
+    }
+
+    fn with_sorted<T>(&self, table: usize, read: impl FnOnce(&Writes, &[u32]) -> T) -> T {
+        let (mut sorted, writes) = (self.sorted[table].lock(), self.writes.read());
+        writes.sort(table, &mut sorted);
+        read(&writes, &sorted)
+    }
+
+    /// Visits the net change of each key in a table, in key order. Writes block meanwhile.
+    pub(super) fn for_each_change<E>(
+        &self,
+        table: u8,
+        mut visit: impl FnMut(&[u8], Option<&[u8]>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let sorted = self.with_sorted(table.into(), |_, sorted| sorted.to_vec());
+        let writes = self.writes.read();
+        for versions in sorted.chunk_by(|one, next| writes.key(*one) == writes.key(*next)) {
+            let (oldest, newest) = (versions[0], versions[versions.len() - 1]);
+            let value = writes.value(newest);
+            if value.is_some() || writes.list[oldest as usize].kind != Kind::Insert {
+                visit(writes.key(newest), value)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The first writes of a buffer.
+#[derive(Clone)]
+pub(super) struct BufferView {
+    pub(super) buffer: Arc<WriteBuffer>,
+    visible: u32,
+}
+
+impl BufferView {
+    /// A view that also shows all future writes.
+    pub(super) fn live(buffer: WriteBuffer) -> Self {
+        Self { buffer: Arc::new(buffer), visible: u32::MAX }
+    }
+
+    /// A view of the writes so far.
+    pub(super) fn pinned(&self) -> Self {
+        Self { buffer: Arc::clone(&self.buffer), visible: narrow(self.buffer.writes.read().list.len()) }
+    }
+
+    /// Returns `None` if the key was not written here, and `Some(None)` if it was deleted. `read`
+    /// must not use the buffer.
+    pub(super) fn find<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<Option<T>> {
+        assert!(keys::has_look_ups(key[0]), "table {} is read only by range", key[0]);
+        let (hash, writes) = (self.buffer.hash(key), self.buffer.writes.read());
+        let mut number = writes.newest.find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?.1;
+        while number >= self.visible {
+            number = Some(writes.list[number as usize].previous).filter(|previous| *previous < number)?;
+        }
+        Some(writes.value(number).map(read))
+    }
+
+    /// Returns the lowest key in `range` that was written here.
+    pub(super) fn first_in(&self, range: Range<&[u8]>) -> Option<Item> {
+        // An end of one byte is the start of a table that is outside the range.
+        let tables = usize::from(range.start[0])..usize::from(range.end[0]) + usize::from(range.end.len() > 1);
+        tables.filter(|table| *table < TABLE_COUNT).find_map(|table| {
+            self.buffer.with_sorted(table, |writes, sorted| {
+                let found = within(writes, sorted, &range);
+                let found = &found[found.iter().position(|number| *number < self.visible)?..];
+                let key = writes.key(found[0]);
+                let versions = found.partition_point(|number| *number < self.visible && writes.key(*number) == key);
+                Some(writes.item(found[versions - 1]))
+            })
+        })
+    }
+
+    /// Returns the highest key in `range`, which is within one table, that was written here.
+    pub(super) fn last_in(&self, range: Range<&[u8]>) -> Option<Item> {
+        self.buffer.with_sorted(range.start[0].into(), |writes, sorted| {
+            within(writes, sorted, &range).iter().rfind(|number| **number < self.visible).map(|number| writes.item(*number))
+        })
+    }
+}
+
+fn within<'a>(writes: &Writes, sorted: &'a [u32], range: &Range<&[u8]>) -> &'a [u32] {
+    let sorted = &sorted[sorted.partition_point(|number| writes.key(*number) < range.start)..];
+    &sorted[..sorted.partition_point(|number| writes.key(*number) < range.end)]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use rand::{RngExt, SeedableRng};
+    use rand_chacha::ChaCha8Rng;
+
+    use super::*;
+
+    #[test]
+    fn every_view_answers_like_a_map_of_its_writes() {
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let (live, mut model, mut views) = (BufferView::live(WriteBuffer::default()), BTreeMap::new(), Vec::new());
+        for step in 0..1_500_u32 {
+            let [key, one, other] = [(); 3].map(|()| vec![rng.random_range(3..6), rng.random_range(0..60)]);
+            let value = rng.random_bool(0.7).then(|| step.to_be_bytes().to_vec());
+            match &value {
+                Some(value) => live.buffer.put(&key, value),
+                None => live.buffer.delete(&key),
+            }
+            model.insert(key, value);
+            views.push((live.pinned(), model.clone()));
+            if rng.random_bool(0.7) {
+                continue;
+            }
+            let (view, model) = &views[rng.random_range(0..views.len())];
+            assert_eq!(view.find(&one, <[u8]>::to_vec), model.get(&one).cloned());
+            let (start, end) = (one.clone().min(other.clone()), one.max(other));
+            let expected = || model.range(start.clone()..end.clone()).map(|(key, value)| (key.clone(), value.clone()));
+            assert_eq!(view.first_in(&start[..]..&end[..]), expected().next());
+            if start[0] == end[0] {
+                assert_eq!(view.last_in(&start[..]..&end[..]), expected().next_back());
+            }
+        }
+    }
+
+    #[test]
+    fn deletion_is_flushed_unless_the_key_was_new() {
+        let buffer = WriteBuffer::default();
+        buffer.insert(&[8, 1], b"new");
+        buffer.put(&[8, 2], b"perhaps old");
+        buffer.delete(&[8, 3]);
+        buffer.insert(&[8, 3], b"old, and back");
+        (1..=3).for_each(|key| buffer.delete(&[8, key]));
+        buffer.insert(&[8, 0], b"kept");
+        let mut changes = Vec::new();
+        let visit = |key: &[u8], value: Option<&[u8]>| {
+            changes.push((key[1], value.is_some()));
+            Ok::<_, ()>(())
+        };
+        buffer.for_each_change(8, visit).unwrap();
+        assert_eq!(changes, [(0, true), (2, false), (3, false)]);
+    }
+}

@@ -1,0 +1,78 @@
+//! Negative cache: key ranges in which the database has nothing.
+//!
+//! Nearly every command asks whether its id is new. Ids that start with a timestamp fall between
+//! the same two stored keys, so one range answers for all of them without a read, wherever it lies
+//! among random ids. Finding a range costs a seek, so only some of the misses do it.
+
+use std::ops::Range;
+
+use super::source::{ReadSource, range_options};
+use crate::limits;
+use crate::storage::StorageError;
+use crate::storage::files::rocks;
+use crate::storage::keys::{self, TABLE_COUNT, Table};
+
+/// Valid for one state of the database.
+#[derive(Default)]
+pub(super) struct EmptyRanges([OfTable; TABLE_COUNT]);
+
+#[derive(Default)]
+struct OfTable {
+    /// The most recently used comes first.
+    ranges: Vec<Range<Vec<u8>>>,
+    misses: usize,
+}
+
+impl EmptyRanges {
+    pub(super) fn contains(&mut self, key: &[u8]) -> bool {
+        let ranges = &mut self.0[usize::from(key[0])].ranges;
+        let found = ranges.iter().position(|range| range.start.as_slice() <= key && key < range.end.as_slice());
+        found.inspect(|at| ranges[..=*at].rotate_right(1)).is_some()
+    }
+
+    /// Call when `db` turned out not to have `key`.
+    pub(super) fn note_absent(&mut self, db: &impl ReadSource, key: &[u8]) -> Result<(), StorageError> {
+        let OfTable { ranges, misses } = &mut self.0[usize::from(key[0])];
+        *misses += 1;
+        if *misses <= limits::EMPTY_RANGES_MAX || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE) {
+            ranges.truncate(limits::EMPTY_RANGES_MAX - 1);
+            ranges.push(range_around(db, key).map_err(rocks("read the ledger"))?);
+        }
+        Ok(())
+    }
+}
+
+/// Stays within the key's table, because a neighbouring index may begin with many tombstones.
+fn range_around(db: &impl ReadSource, key: &[u8]) -> Result<Range<Vec<u8>>, rocksdb::Error> {
+    let tag_at = if key[0] == Table::Drills as u8 { keys::DRILL_PREFIX_BYTES } else { 0 };
+    let (table_start, table_end) = (key[..=tag_at].to_vec(), [&key[..tag_at], &[key[tag_at] + 1]].concat());
+    let mut cursor = db.cursor(range_options(table_start.clone(), table_end.clone()));
+    cursor.seek_for_prev(key);
+    cursor.status()?;
+    let start = cursor.key().map_or(table_start, keys::successor);
+    cursor.seek(key);
+    cursor.status()?;
+    Ok(start..cursor.key().map_or(table_end, <[u8]>::to_vec))
+}
+
+#[cfg(test)]
+mod tests {
+    use rocksdb::DB;
+
+    use super::*;
+
+    #[test]
+    fn range_reaches_to_the_stored_neighbours_even_below_a_random_id() {
+        let dir = tempfile::tempdir().unwrap();
+        let (db, mut empty) = (DB::open_default(dir.path()).unwrap(), EmptyRanges::default());
+        for key in [[3, 10], [3, 200], [4, 0]] {
+            db.put(key, b"record").unwrap();
+        }
+        empty.note_absent(&db, &[3, 12]).unwrap();
+        assert!((0..=255).filter(|id| empty.contains(&[3, *id])).eq(11..200));
+        empty.note_absent(&db, &[3, 250]).unwrap();
+        empty.note_absent(&db, &[3, 5]).unwrap();
+        assert!((0..=255).filter(|id| !empty.contains(&[3, *id])).eq([10, 200]));
+        assert!(!empty.contains(&[4, 0]));
+    }
+}

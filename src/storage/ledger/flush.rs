@@ -1,0 +1,94 @@
+//! Flush of a write buffer: one sorted file for each table, which RocksDB ingests together.
+//!
+//! The files are synced, and one synced manifest record adds them all, so the database always
+//! holds the ledger as of some log index (`tests/storage/crash.rs`, and the `power-cut` drill). A
+//! file that overlaps no stored key goes straight to the last level, where compaction leaves it
+//! alone. That is always so for the audit trail.
+
+use std::fs::{self, File};
+use std::io::{BufReader, ErrorKind};
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::time::Duration;
+
+use rocksdb::{DB, IngestExternalFileOptions, SstFileWriter};
+
+use super::buffer::WriteBuffer;
+use super::generation::{Generation, file_options};
+use crate::limits;
+use crate::storage::files::{io, rocks};
+use crate::storage::keys::{self, Table};
+use crate::storage::{StorageError, StoreStats, crash_point};
+
+/// Adds the buffer's changes to the database. Blocks until they are on disk.
+pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(), StorageError> {
+    // The first tables are tiny and change in every flush, so they share a file.
+    let others = (Table::Orders as u8..=Table::LAST as u8).map(|table| table..=table);
+    let mut paths = Vec::new();
+    for tables in [Table::Meta as u8..=Table::Series as u8].into_iter().chain(others) {
+        let path = DB::path(generation).join(format!("flush-{}.tmp", tables.start()));
+        if write_file(&path, buffer, tables)? {
+            paths.push(path);
+        }
+    }
+    if paths.is_empty() {
+        return Ok(());
+    }
+    wait_for_compaction(generation, buffer.size_bytes())?;
+    let mut options = IngestExternalFileOptions::default();
+    options.set_move_files(true);
+    crash_point::reach("ledger.flush.before_ingest");
+    generation.ingest_external_file_opts(&options, paths).map_err(rocks("write the ledger"))?;
+    crash_point::reach("ledger.flush.after_ingest");
+    Ok(())
+}
+
+/// Returns false, and writes no file, if the tables have no changes.
+fn write_file(path: &Path, buffer: &WriteBuffer, tables: RangeInclusive<u8>) -> Result<bool, StorageError> {
+    // After a crash this name may be a second link to a live file, which must not be overwritten.
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(io("write the ledger")(error)),
+        Ok(()) | Err(_) => {}
+    }
+    let has_look_ups = keys::has_look_ups(*tables.start());
+    let (mut writer, mut is_open) = (SstFileWriter::create(file_options(has_look_ups)), false);
+    for table in tables {
+        let written = buffer.for_each_change(table, |key, value| {
+            if !std::mem::replace(&mut is_open, true) {
+                writer.open(path)?;
+            }
+            match value {
+                Some(value) => writer.put(key, value),
+                None => writer.delete(key),
+            }
+        });
+        written.map_err(rocks("write the ledger"))?;
+    }
+    if is_open {
+        writer.finish().map_err(rocks("write the ledger"))?;
+        if has_look_ups {
+            warm_page_cache(path).map_err(io("read the ledger"))?;
+        }
+    }
+    Ok(is_open)
+}
+
+/// RocksDB drops the file that it writes from the page cache, but its orders are about to be paid.
+fn warm_page_cache(path: &Path) -> std::io::Result<()> {
+    let mut file = BufReader::with_capacity(limits::LEDGER_READ_BACK_BYTES, File::open(path)?);
+    std::io::copy(&mut file, &mut std::io::sink()).map(drop)
+}
+
+/// Honours RocksDB's write stalls, which it does not apply to ingestion itself.
+fn wait_for_compaction(generation: &Generation, bytes: usize) -> Result<(), StorageError> {
+    let mut stats = StoreStats::of(generation)?;
+    while stats.is_write_stopped {
+        generation.check_compactions()?;
+        std::thread::sleep(limits::LEDGER_STALL_POLL_INTERVAL);
+        stats = StoreStats::of(generation)?;
+    }
+    if let Some(delay_ms) = (bytes as u64 * 1_000).checked_div(stats.delayed_write_rate_bytes) {
+        std::thread::sleep(Duration::from_millis(delay_ms).min(limits::LEDGER_FLUSH_DELAY_MAX));
+    }
+    Ok(())
+}

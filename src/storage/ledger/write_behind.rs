@@ -1,0 +1,153 @@
+//! Write-behind store: the writer's buffers over the database, and the threads that flush them.
+//!
+//! Applies go to the active buffer. When it is full, a new one takes its place while a thread
+//! flushes it. There is one flush at a time, so the writer waits if it fills the next buffer first.
+//! Nothing else writes to the database.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Instant;
+
+use rocksdb::{DBRawIterator, ReadOptions};
+
+use super::account_index;
+use super::buffer::{BufferView, WriteBuffer};
+use super::empty_ranges::EmptyRanges;
+use super::flush::flush;
+use super::generation::Generation;
+use super::merge::merge_small_files;
+use super::source::{Layers, ReadSource};
+use crate::limits;
+use crate::storage::codec::encode_meta;
+use crate::storage::files::io;
+use crate::storage::{LedgerMeta, StorageError, keys};
+
+pub(super) struct WriteBehind {
+    layers: Layers,
+    buffer_created_at: Instant,
+    empty: RefCell<EmptyRanges>,
+    /// While set, a look-up that needs the database fails instead.
+    pub(super) is_memory_only: bool,
+    flushing: Option<JoinHandle<Result<(), StorageError>>>,
+    merging: Option<JoinHandle<()>>,
+}
+
+fn new_buffer(generation: &Generation) -> BufferView {
+    BufferView::live(WriteBuffer::with_capacity(generation.memory.ledger_buffer_bytes()))
+}
+
+fn spawn<T: Send + 'static>(name: &str, work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, StorageError> {
+    std::thread::Builder::new().name(name.to_owned()).spawn(work).map_err(io("start a thread of the ledger"))
+}
+
+impl WriteBehind {
+    pub(super) fn new(generation: &Arc<Generation>) -> Self {
+        Self {
+            layers: Layers::new(new_buffer(generation), generation),
+            buffer_created_at: Instant::now(),
+            empty: RefCell::default(),
+            is_memory_only: false,
+            flushing: None,
+            merging: None,
+        }
+    }
+
+    pub(super) fn generation(&self) -> &Arc<Generation> {
+        self.layers.generation()
+    }
+
+    /// The active buffer.
+    pub(super) fn buffer(&self) -> &WriteBuffer {
+        &self.layers.buffers[0].buffer
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.buffer().size_bytes() >= self.generation().memory.ledger_buffer_bytes()
+    }
+
+    pub(super) fn is_overdue(&self) -> bool {
+        self.buffer().size_bytes() > 0 && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
+    }
+
+    /// The current state, which later writes do not change.
+    pub(super) fn pinned(&self) -> Layers {
+        self.layers.pinned()
+    }
+
+    /// Starts to flush the active buffer, whose last entry `meta` describes. `then` gets the result
+    /// on the flushing thread, while the database holds exactly that state.
+    pub(super) fn start_flush(
+        &mut self,
+        meta: &LedgerMeta,
+        then: impl FnOnce(&Generation, Result<(), StorageError>) -> Result<(), StorageError> + Send + 'static,
+    ) -> Result<(), StorageError> {
+        self.finish_flush()?;
+        let (generation, full) = (Arc::clone(self.generation()), Arc::clone(&self.layers.buffers[0].buffer));
+        if full.size_bytes() > 0 {
+            full.put(&keys::META, &encode_meta(meta));
+            account_index::mark_complete(&full, meta);
+        }
+        self.layers.buffers.insert(0, new_buffer(&generation));
+        self.buffer_created_at = Instant::now();
+        self.flushing = Some(spawn("ledger-flush", move || then(&generation, flush(&generation, &full)))?);
+        Ok(())
+    }
+
+    pub(super) fn is_flushing(&self) -> bool {
+        self.flushing.is_some()
+    }
+
+    /// Returns whether there is a flush for which [`Self::finish_flush`] would not wait.
+    pub(super) fn is_flush_done(&self) -> bool {
+        self.flushing.as_ref().is_some_and(JoinHandle::is_finished)
+    }
+
+    /// Waits for the running flush, if any. Its records are then read from the database.
+    pub(super) fn finish_flush(&mut self) -> Result<(), StorageError> {
+        let Some(flushing) = self.flushing.take() else { return Ok(()) };
+        flushing.join().map_err(|_| io("write the ledger")("its thread panicked"))??;
+        let generation = Arc::clone(self.generation());
+        self.layers = Layers::new(self.layers.buffers[0].clone(), &generation);
+        self.empty.take();
+        if self.merging.as_ref().is_none_or(JoinHandle::is_finished) {
+            self.merging =
+                Some(spawn("ledger-merge", move || merge_small_files(&generation, limits::LEDGER_UNMERGED_FILES_MAX))?);
+        }
+        Ok(())
+    }
+}
+
+impl Drop for WriteBehind {
+    fn drop(&mut self) {
+        // The threads keep the database open. Their results no longer matter.
+        let _ = self.flushing.take().map(JoinHandle::join);
+        self.generation().cancel_all_background_work(false);
+        let _ = self.merging.take().map(JoinHandle::join);
+    }
+}
+
+impl ReadSource for WriteBehind {
+    fn buffers(&self) -> &[BufferView] {
+        self.layers.buffers()
+    }
+
+    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+        let mut empty = self.empty.borrow_mut();
+        if empty.contains(key) {
+            return Ok(None);
+        }
+        if self.is_memory_only {
+            return Err(io("read the ledger")("the record is not in memory"));
+        }
+        let found = self.layers.find_flushed(key, read)?;
+        if found.is_none() {
+            empty.note_absent(&self.layers, key)?;
+        }
+        Ok(found)
+    }
+
+    fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
+        self.layers.cursor(options)
+    }
+}
