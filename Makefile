@@ -89,7 +89,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes
+.PHONY: drill-image kubectl kubernetes etcd postgres
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -144,9 +144,13 @@ fix: setup ## Format, and apply what clippy can fix by itself
 	cargo fmt --all
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
 
-bench: build ## Measure orders/s, failover and drill figures on this machine (BENCH="overload rolling": these parts alone)
-	$(CARGO_DRILL) bench $(ALL) --profile dev --bench cluster -- $(BENCH)
-	$(if $(BENCH),,$(CARGO_DRILL) bench $(ALL) --profile dev --bench judge)
+# The release profile, but with the RocksDB of the tests, which may be a shared library. Hence a
+# folder of its own: nothing that is shipped comes from there.
+CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --target-dir $(CARGO_TARGET_DIR)/bench
+BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd))
+bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) ## Measure speed beside PostgreSQL and etcd, restarts and overload (BENCH="compare growth": these parts alone)
+	PATH="$(ETCD)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
+	$(if $(BENCH),,$(CARGO_BENCH) --bench judge)
 
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
@@ -281,10 +285,17 @@ grpcurl:
 kubectl:
 	@.ci/prebuilt-tool kubernetes-client $(KUBERNETES_VERSION) $(KUBERNETES_CLIENT) kubectl version --client || true
 
-kubernetes: kubectl
+etcd:
+	@.ci/prebuilt-tool etcd $(ETCD_VERSION) $(ETCD) etcd --version || true
+
+# Debian keeps these programs outside the PATH, and also starts a server that nothing here needs.
+postgres:
+	@[ -n "$(BENCH_POSTGRES_BIN)$(wildcard /usr/lib/postgresql/*/bin/initdb)" ] || \
+	  { .ci/need initdb postgresql postgresql-server && .ci/need pgbench postgresql postgresql-contrib; } || true
+
+kubernetes: kubectl etcd
 	@.ci/prebuilt-tool kubernetes-helm $(HELM_VERSION) $(HELM) helm version || true
 	@.ci/prebuilt-tool kubernetes-server $(KUBERNETES_VERSION) $(KUBERNETES_SERVER) kube-apiserver --version || true
-	@.ci/prebuilt-tool etcd $(ETCD_VERSION) $(ETCD) etcd --version || true
 	@.ci/prebuilt-tool coredns $(COREDNS_VERSION) $(COREDNS) coredns -version || true
 	@.ci/prebuilt-tool cni-plugins $(CNI_VERSION) $(CNI) lib/cni/bridge || true
 	@.ci/need openssl openssl openssl || true

@@ -1,23 +1,30 @@
 //! Three `stampede node` processes with a data directory each. They are killed when this is dropped.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use futures_util::future::try_join_all;
+use hyper_util::client::legacy::connect::HttpConnector;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest};
-use stampede::transport::security::{Dialer, KeyPair, read_certificates};
+use stampede::transport::security::{Connector, Dialer, KeyPair, read_certificates};
 use tempfile::TempDir;
-use tonic::transport::Channel;
+use tonic::transport::{Channel, Endpoint};
 
-use super::load::{lazy_channel, lazy_channel_with};
+use super::failed::BenchError;
 use super::scrape::get;
+use super::{machine, process, settings};
+use crate::load::buyers::Buyers;
+use crate::load::grpc::Connection;
 
 /// How long a condition may take to come true.
-const WAIT_MAX: Duration = Duration::from_secs(180);
-const POLL: Duration = Duration::from_millis(5);
+const WAIT_MAX: Duration = Duration::from_secs(900);
+/// Pauses between polls grow with the wait, which keeps both their cost and their error small.
+const POLL_MIN: Duration = Duration::from_millis(5);
+const POLLS_PER_WAIT: u32 = 100;
 
 #[derive(Clone, Copy)]
 struct Ports {
@@ -50,8 +57,8 @@ impl Cluster {
         let folder = TempDir::new().expect("temporary folder");
         let certs = folder.path().join("certs");
         let cert = |arguments: &[&str]| {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
-            command.env("STAMPEDE_CONTEXT", "none").arg("cert").args(arguments).arg("--dir").arg(&certs);
+            let mut command = settings::stampede();
+            command.arg("cert").args(arguments).arg("--dir").arg(&certs);
             assert!(command.stdout(Stdio::null()).status().expect("stampede starts").success(), "cert {arguments:?}");
         };
         cert(&["create-ca", "bench"]);
@@ -94,11 +101,25 @@ impl Cluster {
         self.admin(1).init(InitRequest { cluster_name: "bench".into() }).await.expect("init");
     }
 
-    pub fn lose_all_disks(&mut self) {
-        for node in self.nodes() {
-            self.kill(node);
-            fs::remove_dir_all(self.path(&format!("data-{node}"))).expect("a data directory");
-        }
+    pub fn lose_disk(&mut self, node: u64) {
+        self.kill(node);
+        fs::remove_dir_all(self.data_dir(node)).expect("a data directory");
+    }
+
+    /// Starts a new member in the place of a node that lost its disk. It gets a new id, but is still
+    /// `node` here.
+    pub fn join(&mut self, node: u64, token: &str) {
+        let config = fs::read_to_string(self.config_file(node)).expect("configuration file");
+        fs::write(self.config_file(node), config.replace(&format!("\nid = {node}\n"), "\n")).expect("configuration file");
+        self.spawn(node, &["--join", token]);
+    }
+
+    pub fn data_dir(&self, node: u64) -> String {
+        self.path(&format!("data-{node}"))
+    }
+
+    pub fn log_file(&self, node: u64) -> String {
+        self.path(&format!("node-{node}.log"))
     }
 
     /// Returns the path of a file in the cluster's folder.
@@ -120,6 +141,10 @@ impl Cluster {
 
     pub fn client_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).client)
+    }
+
+    pub fn peer_address(&self, node: u64) -> String {
+        format!("127.0.0.1:{}", self.ports(node).peer)
     }
 
     pub fn metrics_address(&self, node: u64) -> String {
@@ -148,14 +173,14 @@ impl Cluster {
         )
     }
 
-    fn spawn(&mut self, node: u64) {
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.folder.path().join(format!("node-{node}.log")));
-        let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
+    fn spawn(&mut self, node: u64, arguments: &[&str]) {
+        let log = fs::OpenOptions::new().create(true).append(true).open(self.log_file(node));
+        let child = settings::stampede()
             .args(["node", "--config"])
             .arg(self.config_file(node))
+            .args(arguments)
             // The same setting as in the systemd unit and the container image.
             .env("MIMALLOC_PURGE_DELAY", "60000")
-            .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log.expect("log file"))
             .spawn()
@@ -163,9 +188,33 @@ impl Cluster {
         self.processes[index(node)] = Some(child);
     }
 
-    /// With TLS, the channel presents the certificate of `role`.
-    pub fn channel(&self, address: &str, role: &str) -> Channel {
-        self.dialers.get(role).map_or_else(|| lazy_channel(address), |dialer| lazy_channel_with(address, dialer.clone()))
+    /// With TLS, the dialer presents the certificate of `role`.
+    fn dialer(&self, role: &str) -> Dialer {
+        self.dialers.get(role).cloned().unwrap_or(Dialer::Plaintext)
+    }
+
+    fn channel(&self, address: &str, role: &str) -> Channel {
+        let mut tcp = HttpConnector::new();
+        tcp.set_nodelay(true);
+        let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("address");
+        endpoint.connect_with_connector_lazy(Connector::Tcp(tcp, self.dialer(role)))
+    }
+
+    /// Returns a channel, which unlike a [`Connection`] reconnects after a restart.
+    pub fn client_channel(&self, node: u64) -> Channel {
+        self.channel(&self.client_address(node), "portal")
+    }
+
+    pub async fn connections(&self, node: u64, role: &str, count: usize) -> Result<Vec<Connection>, BenchError> {
+        let (address, dialer) = (self.client_address(node), self.dialer(role));
+        let opened = try_join_all((0..count).map(|_| Connection::open(&address, &dialer))).await;
+        opened.map_err(|status| BenchError::failed("connecting to a node", status))
+    }
+
+    /// Returns buyers at the leader of a cluster without roles.
+    pub async fn buyers(&self, connections: usize) -> Result<Buyers, BenchError> {
+        let connections = self.connections(self.leader().await, "portal", connections).await?;
+        Ok(Buyers::new(connections.clone(), connections))
     }
 
     pub fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
@@ -177,11 +226,28 @@ impl Cluster {
         self.admin(node).get_status(GetStatusRequest {}).await.ok().map(tonic::Response::into_inner)
     }
 
+    pub async fn orders_issued(&self, node: u64) -> u64 {
+        self.status(node).await.and_then(|status| status.totals).map_or(0, |totals| totals.orders_issued)
+    }
+
+    /// # Panics
+    /// A node has exited by itself.
+    pub fn assert_running(&self) {
+        for node in self.nodes().filter(|node| self.processes[index(*node)].is_some()) {
+            assert!(
+                !process::has_exited(self.pid(node)),
+                "node {node} has exited:\n{}",
+                process::log_tail(self.log_file(node))
+            );
+        }
+    }
+
     pub async fn until(&self, what: &str, condition: impl AsyncFn() -> bool) {
         let start = Instant::now();
         while !condition().await {
             assert!(start.elapsed() < WAIT_MAX, "waited {WAIT_MAX:?} until {what}");
-            tokio::time::sleep(POLL).await;
+            self.assert_running();
+            tokio::time::sleep(POLL_MIN.max(start.elapsed() / POLLS_PER_WAIT)).await;
         }
     }
 
@@ -199,8 +265,9 @@ impl Cluster {
     }
 
     pub async fn leader_other_than(&self, not: u64) -> u64 {
-        self.until("there is a leader", async || self.leader_now(not).await.is_some()).await;
-        self.leader_now(not).await.expect("a leader in a quiet moment")
+        let leader = Cell::new(0);
+        self.until("there is a leader", async || self.leader_now(not).await.inspect(|node| leader.set(*node)).is_some()).await;
+        leader.get()
     }
 
     /// All three run and have applied what the leader had when asked.
@@ -208,6 +275,7 @@ impl Cluster {
         let leader = self.leader().await;
         let target = self.status(leader).await.map_or(0, |status| status.committed_index.max(status.applied_index));
         for node in self.nodes() {
+            assert!(self.processes[index(node)].is_some(), "node {node} is stopped");
             let caught_up = async || self.status(node).await.is_some_and(|status| status.applied_index >= target);
             self.until(&format!("node {node} has caught up"), caught_up).await;
         }
@@ -223,8 +291,7 @@ impl Cluster {
     /// SIGTERM, and waits until the process has ended by itself.
     pub async fn terminate(&mut self, node: u64) {
         let Some(mut child) = self.processes[index(node)].take() else { return };
-        let signalled = Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill is there");
-        assert!(signalled.success());
+        assert!(process::signal(child.id(), "TERM"), "node {node} got no signal");
         let status = tokio::task::spawn_blocking(move || child.wait()).await.expect("join").expect("wait");
         assert!(status.success(), "node {node} exited with {status}");
     }
@@ -236,7 +303,7 @@ impl Cluster {
     }
 
     pub async fn restart(&mut self, node: u64) {
-        self.spawn(node);
+        self.spawn(node, &[]);
         self.until(&format!("node {node} answers"), async || self.status(node).await.is_some()).await;
     }
 
@@ -244,14 +311,6 @@ impl Cluster {
     /// It does not run.
     pub fn pid(&self, node: u64) -> u32 {
         self.processes[index(node)].as_ref().expect("it runs").id()
-    }
-
-    /// Returns the peak resident memory of the node's process.
-    pub fn resident_mib_max(&self, node: u64) -> u64 {
-        let Some(child) = &self.processes[index(node)] else { return 0 };
-        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
-        let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).and_then(|rest| rest.split_whitespace().next());
-        kib.and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) / 1024
     }
 }
 
@@ -263,13 +322,15 @@ impl Drop for Cluster {
     }
 }
 
+pub async fn version() -> Result<String, BenchError> {
+    process::version(settings::stampede(), "BENCH_PROGRAM").await
+}
+
 fn index(node: u64) -> usize {
     usize::try_from(node - 1).expect("three nodes")
 }
 
 fn free_ports() -> Vec<Ports> {
-    // All are bound at once, so that they differ; they are free again when the listeners drop.
-    let listeners: Vec<_> = (0..3 * 4).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
-    let ports: Vec<u16> = listeners.iter().map(|listener| listener.local_addr().expect("bound").port()).collect();
+    let ports = machine::free_ports(3 * 4);
     ports.chunks(4).map(|four| Ports { client: four[0], peer: four[1], admin: four[2], metrics: four[3] }).collect()
 }

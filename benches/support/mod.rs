@@ -1,13 +1,17 @@
-//! Three real node processes on loopback, and clients that load them.
+//! Three real node processes on loopback, what all parts share, and the parts that fit one file.
 
 pub mod backup;
 pub mod cluster;
 pub mod failed;
-pub mod load;
+pub mod handover;
+pub mod machine;
 pub mod overload;
+pub mod process;
 pub mod restarts;
+pub mod results;
 pub mod rush;
 pub mod scrape;
+pub mod settings;
 pub mod tls;
 #[path = "../../tests/cluster/unsent.rs"]
 pub mod unsent;

@@ -13,12 +13,12 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use tonic::transport::Channel;
-
 use super::cluster::Cluster;
 use super::failed::BenchError;
-use super::load;
+use super::process;
 use super::rush::{BackoffPolicy, PORTALS, Rush, rush};
+use crate::load::Plan;
+use crate::load::buyers::Buyers;
 
 /// Rushes of each kind of portal.
 const ROUNDS: usize = 5;
@@ -61,21 +61,21 @@ pub async fn overload() -> Result<(), BenchError> {
 /// Returns the goodput in percent of the peak.
 async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchError> {
     let leader = cluster.leader().await;
-    let address = cluster.client_address(leader);
-    let portals = load::channels(&address, PORTALS).await;
-    let gateway = load::channels(&address, GATEWAY_CONNECTIONS).await;
-    load::unary(&portals, CALLERS, WARM_UP).await?;
-    let before = peak(&portals).await?;
+    let portals = cluster.connections(leader, "portal", PORTALS).await?;
+    let gateway = cluster.connections(leader, "clerk", GATEWAY_CONNECTIONS).await?;
+    let buyers = cluster.buyers(PORTALS).await?;
+    buyers.unary(CALLERS, Plan::lasting(WARM_UP)).await?;
+    let before = peak(&buyers).await?;
     let begun = CoreTimes::now();
-    let seen = rush(&address, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
+    let seen = rush(portals, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
     let busy = begun.busy_percents();
-    let after = peak(&portals).await?;
+    let after = peak(&buyers).await?;
     println!("peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} times the peak:");
     let percent = print_round(manners, f64::midpoint(before, after), &seen);
     println!("  CPU use per core: {busy:?} % (the nodes' core is first)");
     println!(
         "  node {leader} was the leader, with a peak of {} MiB; node {} is the leader now",
-        cluster.resident_mib_max(leader),
+        process::memory(cluster.pid(leader)).resident_mib_max,
         cluster.leader().await
     );
     match seen.payments_shed.load(Ordering::Relaxed) {
@@ -85,8 +85,13 @@ async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchEr
 }
 
 /// Orders a second.
-async fn peak(portals: &[Channel]) -> Result<f64, BenchError> {
-    load::unary(portals, CALLERS, PEAK_WINDOW).await.map(|window| window.orders_per_second())
+async fn peak(buyers: &Buyers) -> Result<f64, BenchError> {
+    let window = buyers.unary(CALLERS, Plan::lasting(PEAK_WINDOW)).await?;
+    // A peak that is too low would flatter the goodput.
+    match window.retries {
+        0 => Ok(window.per_second()),
+        retries => Err(BenchError::failed("measuring the peak", format!("{retries} calls were shed or lost"))),
+    }
 }
 
 /// Prints the results of a rush, and returns the goodput in percent of the peak.

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use stampede::proto::admin::TransferLeaderRequest;
-use stampede::proto::v1::GetOrderRequest;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep_until};
@@ -20,8 +19,10 @@ use tonic::transport::Channel;
 
 use super::cluster::Cluster;
 use super::failed::BenchError;
-use super::load::{self, Buyer};
 use super::unsent::was_never_sent;
+use crate::load::Plan;
+use crate::load::buyers::Buyers;
+use crate::load::orders::{self, Ids};
 
 const ROUNDS: usize = 10;
 /// Interval between arrivals, regardless of earlier requests: 500 per second.
@@ -68,7 +69,7 @@ impl Balancer {
             if *node == self.away.load(Ordering::Relaxed) {
                 continue;
             }
-            match Client::new(channel.clone()).place_order(Buyer::order()).await {
+            match Client::new(channel.clone()).place_order(orders::new_order()).await {
                 Ok(_) => return Ok(()),
                 Err(status) if was_never_sent(&status) => {}
                 Err(status) => return Err(BenchError::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
@@ -81,7 +82,7 @@ impl Balancer {
 /// # Errors
 /// A call failed.
 pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
-    let nodes = cluster.nodes().map(|node| (node, load::lazy_channel(&cluster.client_address(node)))).collect();
+    let nodes = cluster.nodes().map(|node| (node, cluster.client_channel(node))).collect();
     let balancer = Arc::new(Balancer { nodes, away: AtomicU64::new(0), is_over: AtomicBool::new(false) });
     let selling = tokio::spawn(balancer.clone().sell());
     let mut steps = Vec::new();
@@ -159,35 +160,41 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
     println!();
 }
 
+#[derive(Clone, Copy)]
+pub enum Stop {
+    Terminate,
+    Kill,
+}
+
 /// Measures the time from process start until the node is ready and has served a linearizable read
 /// of the one order that it missed. The machine is not rebooted, so the node's files are in the
 /// page cache.
-///
+pub async fn restart_leader(cluster: &mut Cluster, stop: Stop) -> Result<Duration, BenchError> {
+    let node = cluster.leader().await;
+    match stop {
+        Stop::Terminate => cluster.terminate(node).await,
+        Stop::Kill => cluster.kill(node),
+    }
+    let missed = orders::next_number();
+    cluster.buyers(1).await?.unary(1, Plan::Orders(1)).await?;
+    let begun = Instant::now();
+    cluster.restart(node).await;
+    cluster.until_ready(node).await;
+    let at_node = cluster.connections(node, "portal", 1).await?;
+    Buyers::new(at_node.clone(), at_node).reads(1, &(missed..missed + 1), Plan::Orders(1)).await?;
+    Ok(begun.elapsed())
+}
+
 /// # Errors
 /// A call failed.
 pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchError> {
     while sell_for_a_second(cluster).await? < LARGE_LEDGER_ORDERS {}
-    for (how, is_killed) in [("SIGTERM", false), ("kill -9", true)] {
+    for (how, stop) in [("SIGTERM", Stop::Terminate), ("kill -9", Stop::Kill)] {
         let (mut took, mut orders) = (Vec::new(), 0);
         for _ in 0..STARTS {
-            // So that each start finds write-ahead logs to read.
+            // So that each start finds recent writes to recover.
             orders = sell_for_a_second(cluster).await?;
-            let node = cluster.leader().await;
-            if is_killed {
-                cluster.kill(node)
-            } else {
-                cluster.terminate(node).await
-            }
-            let (missed, leader) = (Buyer::order(), cluster.leader_other_than(node).await);
-            let read = GetOrderRequest { order_id: missed.order_id.clone(), ..GetOrderRequest::default() };
-            let [mut at_leader, mut at_node] =
-                [leader, node].map(|at| Client::new(load::lazy_channel(&cluster.client_address(at))));
-            at_leader.place_order(missed).await.map_err(|status| BenchError::call("an order", &status))?;
-            let begun = Instant::now();
-            cluster.restart(node).await;
-            cluster.until_ready(node).await;
-            at_node.get_order(read).await.map_err(|status| BenchError::call("a read", &status))?;
-            took.push(begun.elapsed());
+            took.push(restart_leader(cluster, stop).await?);
         }
         took.sort_unstable();
         println!(
@@ -201,7 +208,6 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchErr
 
 /// Sells for one second, and returns the total number of issued orders.
 async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, BenchError> {
-    let leader = cluster.leader().await;
-    load::batches(&load::channels(&cluster.client_address(leader), 1).await, 1, 1_000, Duration::from_secs(1)).await?;
-    Ok(cluster.status(leader).await.and_then(|status| status.totals).expect("it runs").orders_issued)
+    cluster.buyers(1).await?.batches(1, 1_000, Ids::Ordered, Plan::lasting(Duration::from_secs(1))).await?;
+    Ok(cluster.orders_issued(cluster.leader().await).await)
 }

@@ -1,26 +1,15 @@
 //! Open-loop load: buyers arrive whether or not earlier ones were served.
-//!
-//! Orders are sent directly over HTTP/2. For a rejected request, tonic's client uses several times
-//! as much CPU as the node, so one core could not offer three times what another serves, and the
-//! benchmark would measure the client.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
-use futures_util::future::join_all;
-use h2::client::SendRequest;
-use hyper::{HeaderMap, Request};
-use prost::Message;
-use stampede::proto::v1::PlaceOrderRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use tokio::net::TcpStream;
-use tonic::transport::Channel;
+use hyper::HeaderMap;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
-use super::load::Buyer;
+use crate::load::grpc::Connection;
+use crate::load::orders;
 
 /// Number of portals, each with one connection: enough that HTTP/2's stream limit alone does not
 /// throttle them.
@@ -61,32 +50,14 @@ enum Breaker {
 
 #[derive(Clone)]
 struct Portal {
-    connection: SendRequest<Bytes>,
+    connection: Connection,
     breaker: Arc<Mutex<Breaker>>,
     policy: BackoffPolicy,
 }
 
 impl Portal {
-    async fn open(address: &str, manners: BackoffPolicy) -> Self {
-        let stream = TcpStream::connect(address).await.expect("the node listens");
-        stream.set_nodelay(true).expect("it is connected");
-        let (connection, driven) = h2::client::handshake(stream).await.expect("the node speaks HTTP/2");
-        tokio::spawn(driven);
-        Self { connection, breaker: Arc::new(Mutex::new(Breaker::Passing)), policy: manners }
-    }
-
-    /// Places an order, and returns the response headers or trailers that carry its status.
-    async fn place(&self, order: &PlaceOrderRequest) -> Result<HeaderMap, h2::Error> {
-        let call = Request::post("http://node/stampede.v1.IssuanceService/PlaceOrder");
-        let call = call.header("content-type", "application/grpc").header("te", "trailers").body(()).expect("valid");
-        let (answer, mut body) = self.connection.clone().ready().await?.send_request(call, false)?;
-        // gRPC framing: the compression flag, then the length.
-        body.send_data([&[0][..], &(order.encoded_len() as u32).to_be_bytes(), &order.encode_to_vec()].concat().into(), true)?;
-        let (head, mut rest) = answer.await?.into_parts();
-        while let Some(piece) = rest.data().await {
-            rest.flow_control().release_capacity(piece?.len())?;
-        }
-        Ok(rest.trailers().await?.unwrap_or(head.headers))
+    fn new(connection: Connection, policy: BackoffPolicy) -> Self {
+        Self { connection, breaker: Arc::new(Mutex::new(Breaker::Passing)), policy }
     }
 
     fn sends(&self) -> bool {
@@ -118,9 +89,15 @@ impl Portal {
 /// Generates `per_second` buyers, whether or not earlier ones were served. A buyer whose order is
 /// shed leaves. A buyer whose order is placed retries the payment until it is accepted, over the
 /// gateway's connections and not the portals'. Returns when all have finished.
-pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: Duration, manners: BackoffPolicy) -> Arc<Rush> {
+pub async fn rush(
+    portals: Vec<Connection>,
+    gateway: &[Connection],
+    per_second: f64,
+    length: Duration,
+    manners: BackoffPolicy,
+) -> Arc<Rush> {
     const TICK: Duration = Duration::from_millis(5);
-    let portals = join_all((0..PORTALS).map(|_| Portal::open(address, manners))).await;
+    let portals: Vec<_> = portals.into_iter().map(|connection| Portal::new(connection, manners)).collect();
     let (seen, start) = (Arc::new(Rush::default()), Instant::now());
     let mut buyers = tokio::task::JoinSet::new();
     let (mut came, mut at_quarter) = (0_u64, None);
@@ -134,7 +111,7 @@ pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: D
                 seen.held_back.fetch_add(1, Ordering::Relaxed);
                 continue;
             }
-            buyers.spawn(buy_once(portal.clone(), IssuanceServiceClient::new(gateway.clone()), seen.clone()));
+            buyers.spawn(buy_once(portal.clone(), gateway.clone(), seen.clone()));
         }
         while buyers.try_join_next().is_some() {}
         if start.elapsed() >= length / 4 {
@@ -149,10 +126,10 @@ pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: D
     seen
 }
 
-async fn buy_once(portal: Portal, mut gateway: IssuanceServiceClient<Channel>, seen: Arc<Rush>) {
+async fn buy_once(portal: Portal, gateway: Connection, seen: Arc<Rush>) {
     const PAYMENT_TRIES_MAX: usize = 20;
-    let order = Buyer::order();
-    let told = portal.place(&order).await.unwrap_or_default();
+    let order = orders::new_order();
+    let (_, told) = portal.connection.exchange(orders::PLACE_ORDER, &order).await.unwrap_or_default();
     portal.record_response(&told);
     match told.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
         Some(Code::Ok) => {}
@@ -166,8 +143,8 @@ async fn buy_once(portal: Portal, mut gateway: IssuanceServiceClient<Channel>, s
         }
     }
     for _ in 0..PAYMENT_TRIES_MAX {
-        match gateway.record_payment(Buyer::payment(&order.order_id)).await {
-            Ok(_) => {
+        match gateway.call(orders::RECORD_PAYMENT, &orders::payment(&order.order_id)).await {
+            Ok(()) => {
                 seen.issued.fetch_add(1, Ordering::Relaxed);
                 return;
             }

@@ -1,0 +1,61 @@
+//! Plot of the comparison: a panel for each group of loads, and in it a bar for each system.
+
+use plotters::prelude::*;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
+
+use super::report::{GROUPS, Report};
+use super::system::System;
+use crate::support::failed::BenchError;
+use crate::support::machine::Machine;
+use crate::support::results::{self, Area, COLOURS, Drawn, LABEL, TITLE, grouped, median};
+
+const COLUMNS: usize = 2;
+const PANEL_HEIGHT: u32 = 140;
+const FOOTER_HEIGHT: u32 = 30;
+
+struct Panel {
+    title: String,
+    samples: Vec<(System, Vec<f64>)>,
+}
+
+/// Saves the report with its plot.
+pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
+    let panels = panels(report);
+    let rows = panels.len().div_ceil(COLUMNS).max(1);
+    let height = PANEL_HEIGHT * u32::try_from(rows).expect("a few panels");
+    results::save(name, report, height + FOOTER_HEIGHT, |area| {
+        let ((grid, footer), Machine { cpu, cores }) = (area.split_vertically(height), &report.machine);
+        let note = format!("Bars are medians, lines are ranges. Three servers and the client share {cores} cores ({cpu}).");
+        footer.draw_text(&note, &LABEL.into(), (16, 6))?;
+        grid.split_evenly((rows, COLUMNS)).iter().zip(&panels).try_for_each(|(area, panel)| draw(area, panel))
+    })
+}
+
+fn panels(report: &Report) -> Vec<Panel> {
+    let rates = GROUPS.iter().map(|group| {
+        let of = |system: &System| {
+            Some((*system, report.best(*system, group)?.rounds.iter().map(|round| round.per_second).collect()))
+        };
+        Panel { title: format!("{} ({})", group.name, group.unit), samples: report.versions.keys().filter_map(of).collect() }
+    });
+    let samples = report.failover.iter().map(|(system, pauses)| (*system, pauses.pauses_ms.clone())).collect();
+    let pauses = Panel { title: "failover pause (ms, shorter is better)".into(), samples };
+    rates.chain([pauses]).filter(|panel| !panel.samples.is_empty()).collect()
+}
+
+fn draw(area: &Area, panel: &Panel) -> Drawn {
+    area.draw_text(&panel.title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 16))?;
+    let longest = panel.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max);
+    let chart = ChartBuilder::on(&area.margin(40, 10, 105, 75)).build_cartesian_2d(0.0..longest, 2.5..-0.5)?;
+    let (plot, label) = (chart.plotting_area(), |side| TextStyle::from(LABEL).pos(Pos::new(side, VPos::Center)));
+    for (y, (system, samples)) in (0..).map(f64::from).zip(&panel.samples) {
+        let values = || samples.iter().copied();
+        let (least, middle, most) =
+            (values().fold(longest, f64::min), median(values()).unwrap_or_default(), values().fold(0.0, f64::max));
+        plot.draw(&Rectangle::new([(0.0, y - 0.38), (middle, y + 0.38)], COLOURS[*system as usize].filled()))?;
+        plot.draw(&PathElement::new([(least, y), (most, y)], BLACK))?;
+        plot.draw(&(EmptyElement::at((0.0, y)) + Text::new(system.name(), (-8, 0), label(HPos::Right))))?;
+        plot.draw(&(EmptyElement::at((most, y)) + Text::new(grouped(middle), (8, 0), label(HPos::Left))))?;
+    }
+    Ok(())
+}

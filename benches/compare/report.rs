@@ -1,0 +1,182 @@
+//! Results of the comparison: every round, the medians, and the ratios against their targets.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::loads::{Kind, Load};
+use super::system::{Figures, System};
+use crate::support::machine::Machine;
+use crate::support::results::median;
+
+/// Loads of which each system's fastest counts.
+pub struct Group {
+    pub name: &'static str,
+    pub unit: &'static str,
+    contains: fn(Load) -> bool,
+    /// Lowest acceptable ratio to PostgreSQL.
+    target: Option<f64>,
+}
+
+pub const GROUPS: [Group; 5] = [
+    Group {
+        name: "one client",
+        unit: "orders/s",
+        contains: |load| load.kind == Kind::Unary && load.callers == 1,
+        target: Some(1.0),
+    },
+    Group {
+        name: "best unary",
+        unit: "orders/s",
+        contains: |load| load.kind == Kind::Unary && load.callers > 1,
+        target: Some(2.5),
+    },
+    Group { name: "best batch", unit: "orders/s", contains: |load| load.kind == Kind::Batch, target: Some(2.0) },
+    Group { name: "batches with random ids", unit: "orders/s", contains: |load| load.kind == Kind::Random, target: None },
+    Group { name: "reads", unit: "reads/s", contains: |load| load.kind == Kind::Read, target: None },
+];
+/// Lowest acceptable ratios to stampede's own batches of the same shape.
+const BATCH_TARGETS: [(Kind, f64); 2] = [(Kind::Stream, 1.0), (Kind::Random, 2.0 / 3.0)];
+
+#[derive(Serialize)]
+pub struct Report {
+    pub machine: Machine,
+    pub versions: BTreeMap<System, String>,
+    results: Vec<Row>,
+    pub failover: BTreeMap<System, Pauses>,
+    ratios: Vec<Ratio>,
+}
+
+#[derive(Serialize)]
+pub struct Row {
+    system: System,
+    load: Load,
+    seconds: u64,
+    median: Figures,
+    pub rounds: Vec<Figures>,
+}
+
+#[derive(Default, Serialize)]
+pub struct Pauses {
+    median_ms: f64,
+    pub pauses_ms: Vec<f64>,
+}
+
+#[derive(Serialize)]
+struct Ratio {
+    name: String,
+    against: String,
+    per_second: f64,
+    against_per_second: f64,
+    ratio: f64,
+    target: Option<f64>,
+    met: Option<bool>,
+}
+
+impl Ratio {
+    fn new(name: &str, against: &str, ours: &Row, other: &Row, target: Option<f64>) -> Self {
+        let (per_second, against_per_second) = (ours.median.per_second, other.median.per_second);
+        let ratio = per_second / against_per_second;
+        let met = target.map(|target| ratio >= target);
+        Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio, target, met }
+    }
+}
+
+impl Report {
+    pub fn new() -> Self {
+        let machine = Machine::this();
+        Self { machine, versions: BTreeMap::new(), results: Vec::new(), failover: BTreeMap::new(), ratios: Vec::new() }
+    }
+
+    pub fn add(&mut self, system: System, load: Load, length: Duration, figures: Figures) {
+        print_row(system, load, &figures);
+        match self.results.iter_mut().find(|row| (row.system, row.load) == (system, load)) {
+            Some(row) => {
+                row.rounds.push(figures);
+                row.median = medians(&row.rounds);
+            }
+            None => self.results.push(Row { system, load, seconds: length.as_secs(), median: figures, rounds: vec![figures] }),
+        }
+        self.ratios = self.ratios();
+    }
+
+    pub fn add_pause(&mut self, system: System, pause: Duration) {
+        println!("{:14} {:10} {:>7} ms", "failover", system.name(), pause.as_millis());
+        let pauses = self.failover.entry(system).or_default();
+        pauses.pauses_ms.push(pause.as_secs_f64() * 1e3);
+        pauses.median_ms = median(pauses.pauses_ms.iter().copied()).unwrap_or_default();
+    }
+
+    pub fn best(&self, system: System, group: &Group) -> Option<&Row> {
+        let rows = self.results.iter().filter(|row| row.system == system && (group.contains)(row.load));
+        rows.max_by(|a, b| a.median.per_second.total_cmp(&b.median.per_second))
+    }
+
+    fn ratios(&self) -> Vec<Ratio> {
+        let mut ratios = Vec::new();
+        for other in [System::Postgres, System::Etcd] {
+            ratios.extend(GROUPS.iter().filter_map(|group| {
+                let target = group.target.filter(|_| other == System::Postgres);
+                Some(Ratio::new(
+                    group.name,
+                    other.name(),
+                    self.best(System::Stampede, group)?,
+                    self.best(other, group)?,
+                    target,
+                ))
+            }));
+        }
+        let ours = || self.results.iter().filter(|row| row.system == System::Stampede);
+        for (kind, target) in BATCH_TARGETS {
+            ratios.extend(ours().filter(|row| row.load.kind == kind).filter_map(|row| {
+                let batch = ours().find(|batch| batch.load == Load { kind: Kind::Batch, ..row.load })?;
+                Some(Ratio::new(&row.load.to_string(), &batch.load.to_string(), row, batch, Some(target)))
+            }));
+        }
+        ratios
+    }
+
+    pub fn print(&self) {
+        if !self.results.is_empty() {
+            print_header("medians");
+            self.results.iter().for_each(|row| print_row(row.system, row.load, &row.median));
+            println!("CPU time and bytes written are per order or read, for three servers together\n");
+        }
+        for Ratio { name, against, per_second, against_per_second, ratio, target, met } in &self.ratios {
+            let verdict = if *met == Some(true) { "met" } else { "missed" };
+            let target = target.map(|target| format!(" (target {target:.2}: {verdict})")).unwrap_or_default();
+            println!("{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio {ratio:.2}{target}");
+        }
+        for (system, Pauses { median_ms, pauses_ms }) in &self.failover {
+            let (name, kills, max) = (system.name(), pauses_ms.len(), pauses_ms.iter().copied().fold(0.0, f64::max));
+            println!("failover pause of {name}: median {median_ms:.0} ms, maximum of {kills} kills {max:.0} ms");
+        }
+    }
+}
+
+fn medians(rounds: &[Figures]) -> Figures {
+    let of = |figure: fn(&Figures) -> f64| median(rounds.iter().map(figure)).unwrap_or_default();
+    Figures {
+        per_second: of(|round| round.per_second),
+        p50_ms: of(|round| round.p50_ms),
+        p99_ms: of(|round| round.p99_ms),
+        server_cpu_us: of(|round| round.server_cpu_us),
+        client_cpu_us: of(|round| round.client_cpu_us),
+        bytes_written: of(|round| round.bytes_written),
+        retries: of(|round| round.retries),
+    }
+}
+
+pub fn print_header(title: &str) {
+    println!("{title:25} per second   p50 ms   p99 ms  server µs  client µs    bytes  retries");
+}
+
+fn print_row(system: System, load: Load, figures: &Figures) {
+    let Figures { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } = figures;
+    println!(
+        "{load:14} {:10} {per_second:>10.0} {p50_ms:>8.2} {p99_ms:>8.2} {server_cpu_us:>10.1} {client_cpu_us:>10.1} \
+         {bytes_written:>8.0} {retries:>8.0}",
+        system.name()
+    );
+}

@@ -1,0 +1,123 @@
+//! The systems of the comparison, and one measurement of any of them.
+
+use std::ops::Range;
+use std::str::FromStr;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+
+use super::loads::{Kind, Load};
+use crate::load::{Plan, Window};
+use crate::support::failed::BenchError;
+use crate::support::{machine, process};
+
+/// Orders that reads pick from. Every system holds them in memory.
+const READ_ORDERS: u64 = 2_000;
+const WAIT_MAX: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_millis(25);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum System {
+    Stampede,
+    Postgres,
+    Etcd,
+}
+
+impl System {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Stampede => "stampede",
+            Self::Postgres => "PostgreSQL",
+            Self::Etcd => "etcd",
+        }
+    }
+
+    pub const fn runs(self, kind: Kind) -> bool {
+        match self {
+            Self::Stampede => true,
+            Self::Postgres => !matches!(kind, Kind::Stream | Kind::Failover),
+            Self::Etcd => !kind.is_batched(),
+        }
+    }
+}
+
+impl FromStr for System {
+    type Err = &'static str;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        match name {
+            "stampede" => Ok(Self::Stampede),
+            "postgres" => Ok(Self::Postgres),
+            "etcd" => Ok(Self::Etcd),
+            _ => Err("expected stampede, postgres or etcd"),
+        }
+    }
+}
+
+/// Three running servers, which stop when this is dropped.
+pub trait Servers {
+    fn pids(&self) -> Vec<u32>;
+    /// Issues orders for reads, and returns their numbers.
+    async fn preload(&self, orders: u64) -> Result<Range<u64>, BenchError>;
+    async fn write(&self, load: Load, plan: Plan) -> Result<Window, BenchError>;
+    async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError>;
+    /// Waits until every server has applied all writes.
+    async fn settle(&self) -> Result<(), BenchError>;
+    /// Counts the issued orders in the servers' own data.
+    async fn count_issued(&self) -> Result<u64, BenchError>;
+}
+
+/// Costs are per order, or per read.
+#[derive(Clone, Copy, Serialize)]
+pub struct Figures {
+    pub per_second: f64,
+    pub p50_ms: f64,
+    pub p99_ms: f64,
+    pub server_cpu_us: f64,
+    pub client_cpu_us: f64,
+    pub bytes_written: f64,
+    pub retries: f64,
+}
+
+/// Runs a load on new servers, and checks that they hold every order that was counted.
+pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Figures, BenchError> {
+    let preloaded = if load.kind == Kind::Read { Some(servers.preload(READ_ORDERS).await?) } else { None };
+    servers.settle().await?;
+    let server_cpu = || process::cpu_time_with_children(&servers.pids());
+    let client_cpu = || process::cpu_time(std::process::id());
+    let (bytes_before, server_before, client_before) = (machine::bytes_written(), server_cpu(), client_cpu());
+    let window = match &preloaded {
+        Some(numbers) => servers.read(load.callers, numbers, plan).await?,
+        None => servers.write(load, plan).await?,
+    };
+    let client = client_cpu() - client_before;
+    // A server that has fallen behind still owes its share of the cost.
+    servers.settle().await?;
+    let (server, bytes) = (server_cpu().saturating_sub(server_before), machine::bytes_written() - bytes_before);
+    BenchError::check_issued(preloaded.map_or(window.completed, |_| READ_ORDERS), servers.count_issued().await?)?;
+    if window.per_second().is_nan() {
+        return Err(BenchError::Setting { name: "BENCH_SECONDS", cause: format!("{load} ended during its warm-up") });
+    }
+    let each = |total: f64| total / window.completed as f64;
+    Ok(Figures {
+        per_second: window.per_second(),
+        p50_ms: window.latency_ms(50),
+        p99_ms: window.latency_ms(99),
+        server_cpu_us: each(server.as_secs_f64() * 1e6),
+        client_cpu_us: each(client.as_secs_f64() * 1e6),
+        bytes_written: each(bytes as f64),
+        retries: window.retries as f64,
+    })
+}
+
+/// Repeats an attempt until it succeeds, and otherwise returns its last error.
+pub async fn eventually<T>(attempt: impl AsyncFn() -> Result<T, BenchError>) -> Result<T, BenchError> {
+    let start = Instant::now();
+    loop {
+        match attempt().await {
+            Err(_) if start.elapsed() < WAIT_MAX => tokio::time::sleep(POLL).await,
+            result => return result,
+        }
+    }
+}

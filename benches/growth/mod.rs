@@ -1,0 +1,169 @@
+//! Growth benchmark: one cluster is filled by batches, and measured as its ledger grows.
+//!
+//! A run can be long, so results are saved as they come, and a failed measurement does not prevent
+//! the later ones. It still fails the run.
+
+mod operations;
+mod plot;
+mod report;
+
+use std::num::NonZeroU64;
+use std::panic::AssertUnwindSafe;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+
+use self::report::{Mark, Report, Sample};
+use crate::load::orders::Ids;
+use crate::load::{Plan, Window};
+use crate::support::cluster::{self, Cluster};
+use crate::support::failed::BenchError;
+use crate::support::restarts::{self, Stop};
+use crate::support::{process, results, settings};
+
+const ORDERS: u64 = 4_000_000;
+const MARKS: &str = "400000 4000000";
+/// This sets the orders between two samples.
+const SAMPLES_TO_FIRST_MARK: u64 = 4;
+const CALLERS: usize = 4;
+const BATCH_ORDERS: usize = 1_000;
+
+struct Growth {
+    cluster: Cluster,
+    report: Report,
+    /// Orders between two samples.
+    step: u64,
+}
+
+pub async fn run() -> Result<(), BenchError> {
+    let total = settings::value("BENCH_ORDERS")?.map_or(ORDERS, NonZeroU64::get);
+    let marks: Vec<u64> = settings::list("BENCH_MARKS", MARKS)?.into_iter().map(NonZeroU64::get).collect();
+    let mut stops: Vec<u64> = marks.iter().copied().filter(|mark| *mark < total).chain([total]).collect();
+    stops.sort_unstable();
+    stops.dedup();
+    let report = Report::new(cluster::version().await?);
+    // The profile of the deployment samples. Three nodes compact on one disk, which can stall.
+    let cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
+    let mut growth = Growth { cluster, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
+    operations::open_small_account(&growth.cluster).await?;
+    for stop in stops {
+        if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
+            break;
+        }
+        growth.measure_mark(marks.contains(&stop)).await?;
+    }
+    growth.measure_operations().await?;
+    growth.report.print();
+    results::print_paths("growth")?;
+    match growth.report.failures.as_slice() {
+        [] => Ok(()),
+        failures => Err(BenchError::failed("growth", failures.join("; "))),
+    }
+}
+
+impl Growth {
+    /// Runs a measurement, and saves its result or its failure with the nodes' logs. Returns whether
+    /// it succeeded.
+    async fn attempt(
+        &mut self,
+        what: &'static str,
+        measure: impl AsyncFnOnce(&mut Self) -> Result<(), BenchError>,
+    ) -> Result<bool, BenchError> {
+        // `Cluster` panics when a node exits or a wait times out.
+        let outcome = AssertUnwindSafe(measure(self)).catch_unwind().await;
+        let outcome = outcome.unwrap_or_else(|_| Err(BenchError::failed("the cluster", "see the nodes' logs")));
+        if let Err(error) = &outcome {
+            eprintln!("{what}: {error}");
+            self.report.failures.push(format!("{what}: {error}"));
+        }
+        plot::save(&self.report)?;
+        for node in self.cluster.nodes() {
+            std::fs::copy(self.cluster.log_file(node), settings::output(&format!("growth-node-{node}.log"))?)?;
+        }
+        Ok(outcome.is_ok())
+    }
+
+    async fn fill(&mut self, until: u64) -> Result<(), BenchError> {
+        println!("    orders   orders/s    p50 ms    p99 ms  memory MiB  disk MiB (of the largest node)");
+        while self.report.orders() < until {
+            let (cluster, before) = (&self.cluster, self.report.orders());
+            let window = sell(cluster, self.step.min(until - before)).await?;
+            let memory: Vec<_> = cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
+            let sample = Sample {
+                orders: before + window.completed,
+                added: window.completed,
+                per_second: window.per_second(),
+                p99_ms: window.latency_ms(99),
+                retries: window.retries,
+                memory_mib: memory.iter().map(|node| node.resident_mib).max().unwrap_or(0),
+                memory_peak_mib: memory.iter().map(|node| node.resident_mib_max).max().unwrap_or(0),
+                disk_mib: operations::disk_mib(cluster).await?,
+            };
+            println!("{:>10} {window} {:>11} {:>9}", sample.orders, sample.memory_mib, sample.disk_mib);
+            self.report.samples.push(sample);
+            plot::save(&self.report)?;
+        }
+        self.cluster.caught_up().await;
+        for node in self.cluster.nodes() {
+            BenchError::check_issued(
+                self.report.orders() + operations::SMALL_ACCOUNT_ORDERS,
+                self.cluster.orders_issued(node).await,
+            )?;
+        }
+        Ok(())
+    }
+
+    async fn measure_mark(&mut self, checks_invariants: bool) -> Result<(), BenchError> {
+        let index = self.report.marks.len();
+        self.report.marks.push(Mark::after(&self.report.samples));
+        let list = async |growth: &mut Self| {
+            growth.report.marks[index].list_seconds = Some(operations::list_small_account(&growth.cluster).await?);
+            Ok(())
+        };
+        self.attempt("order list", list).await?;
+        let check = async |growth: &mut Self| {
+            growth.report.marks[index].check = Some(operations::check_invariants(&growth.cluster).await?);
+            Ok(())
+        };
+        if checks_invariants {
+            self.attempt("check invariants", check).await?;
+        }
+        println!("{}\n", self.report.marks[index]);
+        Ok(())
+    }
+
+    async fn measure_operations(&mut self) -> Result<(), BenchError> {
+        for name in ["snapshot", "next_snapshot"] {
+            self.time(name, async |cluster| operations::snapshot(cluster).await).await?;
+        }
+        for (name, stop) in [("restart", Stop::Terminate), ("restart_after_kill", Stop::Kill)] {
+            self.time(name, async |cluster| restarts::restart_leader(cluster, stop).await).await?;
+        }
+        let replace = async |growth: &mut Self| {
+            growth.report.replace = Some(operations::replace_follower(&mut growth.cluster).await?);
+            Ok(())
+        };
+        self.attempt("replace", replace).await.map(drop)
+    }
+
+    /// Times an operation straight after a step of orders, so that it has recent writes to handle.
+    async fn time(
+        &mut self,
+        name: &'static str,
+        operation: impl AsyncFnOnce(&mut Cluster) -> Result<Duration, BenchError>,
+    ) -> Result<(), BenchError> {
+        let measure = async |growth: &mut Self| {
+            sell(&growth.cluster, growth.step).await?;
+            growth.cluster.caught_up().await;
+            let took = operation(&mut growth.cluster).await?;
+            println!("{name}: {took:.2?}");
+            growth.report.seconds.insert(name, took.as_secs_f64());
+            Ok(())
+        };
+        self.attempt(name, measure).await.map(drop)
+    }
+}
+
+async fn sell(cluster: &Cluster, orders: u64) -> Result<Window, BenchError> {
+    cluster.buyers(1).await?.batches(CALLERS, BATCH_ORDERS, Ids::Ordered, Plan::Orders(orders)).await
+}

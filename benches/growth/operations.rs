@@ -1,0 +1,132 @@
+//! Operator tasks whose cost may depend on the size of the ledger.
+
+use std::cell::Cell;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use stampede::proto::admin::TriggerSnapshotRequest;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tonic::Code;
+
+use super::report::{Check, Replace};
+use crate::load::{Plan, Window};
+use crate::support::cluster::Cluster;
+use crate::support::failed::BenchError;
+use crate::support::results::median;
+use crate::support::{process, settings};
+
+const SMALL_ACCOUNT: &str = "bench.small";
+pub const SMALL_ACCOUNT_ORDERS: u64 = 100;
+/// A list is repeated this often, or until this time is spent.
+const LISTS: usize = 9;
+const LISTS_TIME: Duration = Duration::from_secs(2);
+const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(900);
+/// Buyers during a replacement. They leave the machine some idle time, as production does.
+const MODERATE_CALLERS: usize = 4;
+const BASELINE: Duration = Duration::from_secs(5);
+const LOAD_STEP: Duration = Duration::from_millis(500);
+
+fn command(cluster: &Cluster, arguments: &[&str]) -> Command {
+    let admins: Vec<_> = cluster.nodes().map(|node| cluster.admin_address(node)).collect();
+    let mut command = settings::stampede();
+    command.args(arguments).args(["--admin", &admins.join(","), "--timeout", "1h", "-o", "json"]);
+    command
+}
+
+/// Returns the size of the largest data directory. `du` counts hard links once.
+pub async fn disk_mib(cluster: &Cluster) -> Result<u64, BenchError> {
+    let folders = cluster.nodes().map(|node| cluster.data_dir(node));
+    // Its exit code is ignored, because files vanish while it runs.
+    let output = tokio::process::Command::new("du").arg("-sm").args(folders).output().await?;
+    let sizes = String::from_utf8_lossy(&output.stdout);
+    let largest = sizes.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok()).max();
+    largest.ok_or_else(|| BenchError::failed("du", String::from_utf8_lossy(&output.stderr)))
+}
+
+pub async fn open_small_account(cluster: &Cluster) -> Result<(), BenchError> {
+    cluster
+        .buyers(1)
+        .await?
+        .of_account(SMALL_ACCOUNT)
+        .unary(MODERATE_CALLERS, Plan::Orders(SMALL_ACCOUNT_ORDERS))
+        .await
+        .map(drop)
+}
+
+/// Returns the median time in seconds, including the start of the program.
+pub async fn list_small_account(cluster: &Cluster) -> Result<f64, BenchError> {
+    let (start, mut seconds) = (Instant::now(), Vec::new());
+    while seconds.len() < LISTS && start.elapsed() < LISTS_TIME {
+        let list = process::run(command(cluster, &["order", "list", "--account", SMALL_ACCOUNT])).await?;
+        BenchError::check_issued(SMALL_ACCOUNT_ORDERS, list.json()?.as_array().map_or(0, Vec::len) as u64)?;
+        seconds.push(list.took.as_secs_f64());
+    }
+    Ok(median(seconds).expect("one list at least"))
+}
+
+pub async fn check_invariants(cluster: &Cluster) -> Result<Check, BenchError> {
+    let check = process::run(command(cluster, &["check", "invariants"])).await?;
+    Ok(Check { seconds: check.took.as_secs_f64(), memory_peak_mib: check.resident_mib_max })
+}
+
+/// Times a snapshot on the leader.
+pub async fn snapshot(cluster: &Cluster) -> Result<Duration, BenchError> {
+    let (mut admin, begun) = (cluster.admin(cluster.leader().await), Instant::now());
+    while let Err(status) = admin.trigger_snapshot(TriggerSnapshotRequest {}).await {
+        // The snapshot continues after a call's deadline, and the next call waits for it.
+        if status.code() != Code::DeadlineExceeded || begun.elapsed() > SNAPSHOT_TIME_MAX {
+            return Err(BenchError::call("a snapshot", &status));
+        }
+    }
+    Ok(begun.elapsed())
+}
+
+/// Deletes a follower's data, and replaces it under a moderate load.
+pub async fn replace_follower(cluster: &mut Cluster) -> Result<Replace, BenchError> {
+    let (buyers, node) = (cluster.buyers(1).await?, cluster.leader().await % 3 + 1);
+    let before = buyers.unary(MODERATE_CALLERS, Plan::lasting(BASELINE)).await?;
+    cluster.lose_disk(node);
+    println!("replacing node {node}");
+    let (begun, is_over) = (Instant::now(), Cell::new(false));
+    let replacing = async {
+        replace(cluster, node).await?;
+        is_over.set(true);
+        Ok::<_, BenchError>(begun.elapsed())
+    };
+    let selling = async {
+        let mut during = Window::default();
+        while !is_over.get() {
+            during.extend(buyers.unary(MODERATE_CALLERS, Plan::lasting(LOAD_STEP)).await?);
+        }
+        Ok(during)
+    };
+    let (took, during) = tokio::try_join!(replacing, selling)?;
+    cluster.caught_up().await;
+    BenchError::check_issued(cluster.orders_issued(cluster.leader().await).await, cluster.orders_issued(node).await)?;
+    let by_snapshot = cluster.status(node).await.is_some_and(|status| status.installed_snapshot_index > 0);
+    Ok(Replace { seconds: took.as_secs_f64(), by_snapshot, before: (&before).into(), during: (&during).into() })
+}
+
+/// Runs `member replace`, starts the new node with the token that it prints, and waits until that
+/// node votes and has applied the log.
+async fn replace(cluster: &mut Cluster, node: u64) -> Result<(), BenchError> {
+    let arguments = ["member", "replace", &node.to_string(), "--with", &cluster.peer_address(node), "--confirm", "bench"];
+    let mut command = tokio::process::Command::from(command(cluster, &arguments));
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let (mut lines, mut messages) = (BufReader::new(child.stderr.take().expect("piped")).lines(), Vec::new());
+    loop {
+        // The command would wait an hour for a node that has exited.
+        cluster.assert_running();
+        let Ok(line) = tokio::time::timeout(LOAD_STEP, lines.next_line()).await else { continue };
+        let Some(line) = line? else { break };
+        match line.split_once("--join ") {
+            Some((_, token)) => cluster.join(node, token),
+            None => messages.push(line),
+        }
+    }
+    if !child.wait().await?.success() {
+        return Err(BenchError::failed("member replace", messages.join("\n")));
+    }
+    cluster.caught_up().await;
+    Ok(())
+}

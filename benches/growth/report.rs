@@ -1,0 +1,127 @@
+//! Results of the growth benchmark.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::load::Window;
+use crate::support::machine::Machine;
+
+/// Throughput at a later mark, in percent of that at the first.
+const THROUGHPUT_TARGET_PERCENT: u32 = 80;
+const CHECK_MEMORY_TARGET_MIB: u32 = 1024;
+const MARK_SAMPLES_MIN: usize = 3;
+
+#[derive(Serialize)]
+pub struct Report {
+    machine: Machine,
+    version: String,
+    pub marks: Vec<Mark>,
+    pub seconds: BTreeMap<&'static str, f64>,
+    pub replace: Option<Replace>,
+    pub failures: Vec<String>,
+    pub samples: Vec<Sample>,
+}
+
+/// One step of the fill. Memory and disk are those of the node that uses most.
+#[derive(Serialize)]
+pub struct Sample {
+    pub orders: u64,
+    pub added: u64,
+    pub per_second: f64,
+    pub p99_ms: f64,
+    pub retries: u64,
+    pub memory_mib: u64,
+    pub memory_peak_mib: u64,
+    pub disk_mib: u64,
+}
+
+#[derive(Serialize)]
+pub struct Mark {
+    orders: u64,
+    per_second: f64,
+    pub list_seconds: Option<f64>,
+    pub check: Option<Check>,
+}
+
+#[derive(Serialize)]
+pub struct Check {
+    pub seconds: f64,
+    pub memory_peak_mib: u64,
+}
+
+#[derive(Serialize)]
+pub struct Replace {
+    pub seconds: f64,
+    pub by_snapshot: bool,
+    pub before: Service,
+    pub during: Service,
+}
+
+#[derive(Serialize)]
+pub struct Service {
+    per_second: f64,
+    p99_ms: f64,
+    retries: u64,
+}
+
+impl From<&Window> for Service {
+    fn from(window: &Window) -> Self {
+        Self { per_second: window.per_second(), p99_ms: window.latency_ms(99), retries: window.retries }
+    }
+}
+
+impl Mark {
+    /// Takes the throughput from the last quarter of the fill. A window after a pause would miss
+    /// the compactions of a sustained load.
+    pub fn after(samples: &[Sample]) -> Self {
+        let recent = || samples.iter().rev().take(MARK_SAMPLES_MIN.max(samples.len() / 4));
+        let seconds: f64 = recent().map(|sample| sample.added as f64 / sample.per_second).sum();
+        let per_second = recent().map(|sample| sample.added as f64).sum::<f64>() / seconds;
+        Self { orders: samples.last().map_or(0, |sample| sample.orders), per_second, list_seconds: None, check: None }
+    }
+}
+
+impl fmt::Display for Mark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "at {} orders: {:.0} orders/s", self.orders, self.per_second)?;
+        if let Some(seconds) = self.list_seconds {
+            write!(f, "; order list {seconds:.3} s")?;
+        }
+        if let Some(Check { seconds, memory_peak_mib }) = self.check {
+            write!(
+                f,
+                "; check invariants {seconds:.1} s and {memory_peak_mib} MiB (target: at most {CHECK_MEMORY_TARGET_MIB})"
+            )?;
+        }
+        Ok(())
+    }
+}
+
+impl Report {
+    pub fn new(version: String) -> Self {
+        let (marks, seconds, failures, samples) = Default::default();
+        Self { machine: Machine::this(), version, marks, seconds, replace: None, failures, samples }
+    }
+
+    /// Returns the number of orders that the fill has issued.
+    pub fn orders(&self) -> u64 {
+        self.samples.last().map_or(0, |sample| sample.orders)
+    }
+
+    pub fn print(&self) {
+        if let Some(Replace { seconds, by_snapshot, before, during }) = &self.replace {
+            println!("replace: {seconds:.1}s, from {}", if *by_snapshot { "a snapshot" } else { "the log" });
+            for (when, Service { per_second, p99_ms, retries }) in [("before", before), ("during", during)] {
+                println!("  {when}: {per_second:.0} orders/s, p99 {p99_ms:.1} ms, {retries} retries");
+            }
+        }
+        let Some((first, later)) = self.marks.split_first() else { return };
+        println!("\n{first}");
+        for mark in later {
+            let percent = 100.0 * mark.per_second / first.per_second;
+            println!("{mark}\n  {percent:.0} % of the first throughput (target: at least {THROUGHPUT_TARGET_PERCENT} %)");
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Measurement windows. A *pass* is one turn of a caller's loop: an order placed and paid, a batch
+//! placed and paid, or a read.
+
+use std::cell::Cell;
+use std::fmt;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use futures_util::TryStreamExt;
+use futures_util::stream::FuturesUnordered;
+
+use crate::support::failed::BenchError;
+
+/// The condition on which callers stop beginning passes.
+#[derive(Clone, Copy)]
+pub enum Plan {
+    Time { warm_up: Duration, length: Duration },
+    Orders(u64),
+}
+
+impl Plan {
+    pub const fn lasting(length: Duration) -> Self {
+        Self::Time { warm_up: Duration::ZERO, length }
+    }
+
+    pub const fn warm_up(self) -> Duration {
+        match self {
+            Self::Time { warm_up, .. } => warm_up,
+            Self::Orders(_) => Duration::ZERO,
+        }
+    }
+}
+
+#[derive(Default)]
+pub struct Window {
+    /// Orders or reads, including those of the warm-up.
+    pub completed: u64,
+    /// Calls that were sent again.
+    pub retries: u64,
+    measured: f64,
+    length: Duration,
+    latencies: Vec<Duration>,
+}
+
+impl Window {
+    /// `passes` of `size` orders each are timed from the start of the load. One that spans the end
+    /// of the warm-up counts in proportion.
+    pub fn of(passes: &[Range<Duration>], size: usize, warm_up: Duration) -> Self {
+        let mut window = Self { completed: (passes.len() * size) as u64, ..Self::default() };
+        for pass in passes.iter().filter(|pass| pass.end > warm_up) {
+            let (latency, since_warm_up) = (pass.end - pass.start, pass.end - warm_up);
+            window.measured += size as f64 * since_warm_up.div_duration_f64(latency).min(1.0);
+            window.length = window.length.max(since_warm_up);
+            window.latencies.push(latency);
+        }
+        window.latencies.sort_unstable();
+        window
+    }
+
+    pub fn per_second(&self) -> f64 {
+        self.measured / self.length.as_secs_f64()
+    }
+
+    pub fn latency_ms(&self, percentile: usize) -> f64 {
+        self.latencies.get(self.latencies.len() * percentile / 100).map_or(0.0, |latency| latency.as_secs_f64() * 1e3)
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        self.completed += other.completed;
+        self.retries += other.retries;
+        self.measured += other.measured;
+        self.length += other.length;
+        self.latencies.extend(other.latencies);
+        // The stable sort merges two sorted runs in one pass.
+        self.latencies.sort();
+    }
+}
+
+impl fmt::Display for Window {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:>10.0} {:>9.2} {:>9.2}", self.per_second(), self.latency_ms(50), self.latency_ms(99))?;
+        if self.retries > 0 { write!(f, " ({} retries)", self.retries) } else { Ok(()) }
+    }
+}
+
+/// Runs `callers` loops, each of the pass that `make` returns for it. The first failure ends all.
+pub async fn closed_loop<P: AsyncFnMut() -> Result<(), BenchError>>(
+    callers: usize,
+    size: usize,
+    plan: Plan,
+    make: impl Fn(usize) -> P,
+) -> Result<Window, BenchError> {
+    let (start, begun) = (Instant::now(), Cell::new(0));
+    let may_begin = |now| match plan {
+        Plan::Time { warm_up, length } => now < warm_up + length,
+        Plan::Orders(orders) => begun.replace(begun.get() + size as u64) < orders,
+    };
+    let caller = async |mut pass: P| {
+        let (mut passes, mut now) = (Vec::new(), start.elapsed());
+        while may_begin(now) {
+            pass().await?;
+            let end = start.elapsed();
+            passes.push(now..end);
+            now = end;
+        }
+        Ok::<_, BenchError>(passes)
+    };
+    let loops: FuturesUnordered<_> = (0..callers).map(|index| caller(make(index))).collect();
+    Ok(Window::of(&loops.try_concat().await?, size, plan.warm_up()))
+}

@@ -1,0 +1,39 @@
+//! The machine: its description, its free ports, and the bytes written to its disks.
+
+use std::fs;
+use std::net::TcpListener;
+
+use serde::Serialize;
+
+#[derive(Serialize)]
+pub struct Machine {
+    pub cpu: String,
+    pub cores: usize,
+}
+
+impl Machine {
+    pub fn this() -> Self {
+        Self {
+            cpu: field("/proc/cpuinfo", "model name").unwrap_or_else(|| "unknown".into()),
+            cores: std::thread::available_parallelism().map_or(0, usize::from),
+        }
+    }
+}
+
+fn field(file: &str, name: &str) -> Option<String> {
+    let text = fs::read_to_string(file).ok()?;
+    Some(text.lines().find_map(|line| line.strip_prefix(name))?.trim_start_matches([' ', '\t', ':']).to_owned())
+}
+
+/// Flushes the page cache, and returns the bytes written to all block devices since boot. The
+/// counters of a process would miss the file system's journal.
+pub fn bytes_written() -> u64 {
+    rustix::fs::sync();
+    field("/proc/vmstat", "pgpgout").and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) * 1024
+}
+
+pub fn free_ports(count: usize) -> Vec<u16> {
+    // All are bound at once, so that they differ; they are free again when the listeners drop.
+    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
+    listeners.iter().map(|listener| listener.local_addr().expect("bound").port()).collect()
+}
