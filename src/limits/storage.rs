@@ -33,8 +33,11 @@ pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
 /// heartbeats do not wait for them.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
-/// Largest size of each of the ledger's two write buffers. It bounds the replay after a crash.
-pub const LEDGER_WRITE_BUFFER_BYTES: usize = 128 * 1024 * 1024;
+/// Largest size of each of the ledger's two write buffers. It bounds the replay after a crash, and
+/// the memory that an open list keeps.
+pub const LEDGER_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
+/// Keys that a reader sorts in a write buffer while the writer waits: about a millisecond.
+pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
 /// How often the ledger thread checks for a finished flush and for a failed compaction.
 pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest time that an apply stays only in memory. It bounds what `stampede recover` misses if
@@ -48,7 +51,7 @@ pub const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
 pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
 /// The block cache of a database that is opened for one scan.
 pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
-/// Table files above which small ones are merged. Each stays open, and a common limit is 1,024.
+/// Table files above which small ones are merged. Each stays open, and is part of every snapshot.
 pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
 /// Neighbours that are worth merging even if the result is still small.
 pub const LEDGER_MERGE_FILES_MIN: usize = 32;

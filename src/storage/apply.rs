@@ -34,7 +34,8 @@ pub fn apply_entry<V: LedgerView>(
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<AppliedEntry, V::Error> {
-    let DecidedEntry { replies, edits, audit } = decide_entry(overlay, meta, entry)?;
+    let DecidedEntry { replies, audit } = decide_entry(overlay, meta, entry)?;
+    let edits = overlay.take_edits();
     let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
     for (edit, new) in edits.iter().zip(&records) {
         let old = edit.before.as_ref().filter(|before| is_stored(before)).map(|before| EncodedRecord::of(before).value);
@@ -43,10 +44,9 @@ pub fn apply_entry<V: LedgerView>(
     Ok(AppliedEntry { replies, edits, records, audit })
 }
 
-/// An [`AppliedEntry`] whose records are not encoded yet.
+/// An [`AppliedEntry`] whose edits are still in the overlay.
 pub(super) struct DecidedEntry {
     pub(super) replies: Vec<Reply>,
-    pub(super) edits: Vec<Edit>,
     pub(super) audit: EncodedRecord,
 }
 
@@ -76,7 +76,6 @@ pub(super) fn decide_entry<V: LedgerView>(
         }
     }
     meta.applied = Some(entry.position);
-    let edits = overlay.take_edits();
     let ledger_time = overlay.totals()?.ledger_time;
     let body = match &entry.body {
         EntryBody::Blank => AuditBodyRef::Blank,
@@ -93,7 +92,7 @@ pub(super) fn decide_entry<V: LedgerView>(
     let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
-    Ok(DecidedEntry { replies, edits, audit })
+    Ok(DecidedEntry { replies, audit })
 }
 
 /// The offset of an `ExpireOrders` command, and the orders that it expired.
@@ -105,6 +104,7 @@ fn apply_batch<V: LedgerView>(
     log_index: u64,
     batch: &CommandBatch,
 ) -> Result<(Vec<Reply>, Vec<Expired>), V::Error> {
+    overlay.reserve(batch.commands.len());
     let (now, clock) = domain::clamp_time(overlay, batch.proposed_at)?;
     if let Some(clock) = clock {
         overlay.absorb(clock)?;

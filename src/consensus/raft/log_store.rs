@@ -308,6 +308,11 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         let mut tail = self.tail();
         tail.committed = committed;
         tail.committed_is_queued = false;
+        // No append may follow, and `stampede recover` keeps only entries that are marked.
+        if committed == tail.last {
+            drop(tail);
+            self.save_committed_now();
+        }
         Ok(())
     }
 

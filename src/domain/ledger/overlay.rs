@@ -69,13 +69,29 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     /// The net edits since the last call: one for each record that was changed, in the order of
     /// [`Change`], each kind by key.
     pub fn take_edits(&mut self) -> Vec<Edit> {
-        let mut edits = self.real.take_edits();
-        for (id, tables) in &mut self.drills {
-            let in_drill =
-                |edit: Edit| Edit { before: edit.before.map(|it| it.in_drill(*id)), after: edit.after.in_drill(*id) };
-            edits.extend(tables.take_edits().into_iter().map(in_drill));
-        }
+        let mut edits = Vec::new();
+        self.visit_edits(false, |edit| edits.push(edit));
         edits
+    }
+
+    /// Like [`Self::take_edits`], in any order and without copying the records.
+    pub(crate) fn finish(mut self, visit: impl FnMut(Edit)) {
+        self.visit_edits(true, visit);
+    }
+
+    fn visit_edits(&mut self, is_last_use: bool, mut visit: impl FnMut(Edit)) {
+        self.real.take_edits(is_last_use, &mut visit);
+        for (id, tables) in &mut self.drills {
+            let mut in_drill =
+                |edit: Edit| visit(Edit { before: edit.before.map(|it| it.in_drill(*id)), after: edit.after.in_drill(*id) });
+            tables.take_edits(is_last_use, &mut in_drill);
+        }
+    }
+
+    /// Allocates for the records of so many commands at once.
+    pub(crate) fn reserve(&mut self, commands: usize) {
+        self.real.orders.get_mut().reserve(commands);
+        self.real.payments.get_mut().reserve(commands);
     }
 }
 
@@ -124,29 +140,15 @@ impl Tables {
         }
     }
 
-    /// Records that were changed since edits were last taken.
-    fn edited(&mut self) -> usize {
-        self.series.get_mut().edited.len()
-            + self.orders.get_mut().edited.len()
-            + self.payments.get_mut().edited.len()
-            + self.refunds.get_mut().edited.len()
-            + self.stampings.get_mut().edited.len()
-            + self.policies.get_mut().edited.len()
-            + self.totals.get_mut().edited.len()
-            + self.corrections.get_mut().edited.len()
-    }
-
-    fn take_edits(&mut self) -> Vec<Edit> {
-        let mut edits = Vec::with_capacity(self.edited());
-        self.series.get_mut().take_edits(&mut edits, Change::Series);
-        self.orders.get_mut().take_edits(&mut edits, Change::Order);
-        self.payments.get_mut().take_edits_and_removals(&mut edits, Change::Payment, Change::PaymentRemoved);
-        self.refunds.get_mut().take_edits_and_removals(&mut edits, Change::Refund, Change::RefundRemoved);
-        self.stampings.get_mut().take_edits(&mut edits, Change::Stamping);
-        self.policies.get_mut().take_edits(&mut edits, Change::Policy);
-        self.totals.get_mut().take_edits(&mut edits, Change::Totals);
-        self.corrections.get_mut().take_edits(&mut edits, |correction| Change::Correction(Box::new(correction)));
-        edits
+    fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit)) {
+        self.series.get_mut().take_edits(is_last_use, visit, Change::Series);
+        self.orders.get_mut().take_edits(is_last_use, visit, Change::Order);
+        self.payments.get_mut().take_edits_and_removals(is_last_use, visit, Change::Payment, Change::PaymentRemoved);
+        self.refunds.get_mut().take_edits_and_removals(is_last_use, visit, Change::Refund, Change::RefundRemoved);
+        self.stampings.get_mut().take_edits(is_last_use, visit, Change::Stamping);
+        self.policies.get_mut().take_edits(is_last_use, visit, Change::Policy);
+        self.totals.get_mut().take_edits(is_last_use, visit, Change::Totals);
+        self.corrections.get_mut().take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
     }
 }
 

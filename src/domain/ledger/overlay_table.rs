@@ -13,10 +13,12 @@ pub(super) struct Table<K, R> {
     ascending: Vec<(K, usize)>,
     /// The slots of the other keys.
     places: BTreeMap<K, usize>,
+    /// The newest of those. A command reads a record, and then writes it.
+    last_added: Option<(K, usize)>,
     /// The keys are small and move about as the tree grows; the records stay where they are.
     slots: Vec<Slot<R>>,
     /// Since edits were last taken.
-    pub(super) edited: Vec<(K, usize)>,
+    edited: Vec<(K, usize)>,
 }
 
 #[derive(Debug)]
@@ -30,12 +32,15 @@ struct Slot<R> {
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Self {
-        Self { ascending: Vec::new(), places: BTreeMap::new(), slots: Vec::new(), edited: Vec::new() }
+        Self { ascending: Vec::new(), places: BTreeMap::new(), last_added: None, slots: Vec::new(), edited: Vec::new() }
     }
 }
 
 impl<K: Ord + Clone, R: Clone> Table<K, R> {
     fn find(&self, key: &K) -> Option<usize> {
+        if let Some((_, place)) = self.last_added.as_ref().filter(|(last, _)| last == key) {
+            return Some(*place);
+        }
         let (highest, place) = self.ascending.last()?;
         match key.cmp(highest) {
             Ordering::Greater => None,
@@ -57,6 +62,7 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
             self.ascending.push((key.clone(), place));
         } else {
             self.places.insert(key.clone(), place);
+            self.last_added = Some((key.clone(), place));
         }
         Ok(place)
     }
@@ -73,35 +79,44 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
     pub(super) fn set<E>(&mut self, key: K, record: Option<R>, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
         let place = self.place(&key, read)?;
         let slot = &mut self.slots[place];
-        let replaced = std::mem::replace(&mut slot.now, record);
         if slot.before.is_none() {
-            slot.before = Some(replaced);
+            slot.before = Some(slot.now.take());
             self.edited.push((key, place));
         }
+        slot.now = record;
         slot.differs = true;
         Ok(())
     }
 
-    /// By key, for a table whose records are never removed.
-    pub(super) fn take_edits(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change) {
-        self.take_edits_and_removals(edits, change, |_| unreachable!("only payments and refunds are removed"));
+    /// For a table whose records are never removed.
+    pub(super) fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit), change: impl Fn(R) -> Change) {
+        self.take_edits_and_removals(is_last_use, visit, change, |_| unreachable!("only payments and refunds are removed"));
     }
 
-    /// By key. A record that was added and removed again is no edit.
+    /// By key, except on the table's last use, which also moves the records out. A record that was
+    /// added and removed again is no edit.
     pub(super) fn take_edits_and_removals(
         &mut self,
-        edits: &mut Vec<Edit>,
+        is_last_use: bool,
+        visit: &mut impl FnMut(Edit),
         change: impl Fn(R) -> Change,
         removal: impl Fn(K) -> Change,
     ) {
-        self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+        if !is_last_use {
+            self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+        }
         for (key, place) in self.edited.drain(..) {
             let slot = &mut self.slots[place];
             let before = slot.before.take().expect("what was edited has a value before");
-            if before.is_some() || slot.now.is_some() {
-                edits.push(Edit { before: before.map(&change), after: slot.now.clone().map_or_else(|| removal(key), &change) });
+            let now = if is_last_use { slot.now.take() } else { slot.now.clone() };
+            if before.is_some() || now.is_some() {
+                visit(Edit { before: before.map(&change), after: now.map_or_else(|| removal(key), &change) });
             }
         }
+    }
+
+    pub(super) fn reserve(&mut self, records: usize) {
+        self.slots.reserve(records);
     }
 
     /// The number of records that were looked at.

@@ -271,6 +271,9 @@ impl Command {
 pub fn run() -> ExitCode {
     // clap reports usage errors itself, and exits with 2.
     let cli = Cli::parse();
+    // A ledger keeps hundreds of files open, and the usual soft limit is 1,024. If this fails, the
+    // limit stays as it is.
+    let _ = rlimit::increase_nofile_limit(u64::MAX);
     match dispatch(cli).and_then(|()| output::check_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

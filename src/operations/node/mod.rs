@@ -331,9 +331,12 @@ impl RunningNode {
                 format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
             return Err(Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk"));
         }
-        // If time runs out, the next start replays more of the log.
-        let flushed = timeout_at(begun + within, self.node.ledger().flush()).await;
-        flushed.unwrap_or(Ok(())).map_err(|error| fatal::of_storage(&error))
+        let late = |_| {
+            let message =
+                format!("the ledger was not flushed within node.shutdown_timeout ({})", humantime::format_duration(within));
+            Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk")
+        };
+        timeout_at(begun + within, self.node.ledger().flush()).await.map_err(late)?.map_err(|error| fatal::of_storage(&error))
     }
 
     /// Fails if this node has applied its own removal. If it missed the removal, its peers report

@@ -109,6 +109,14 @@ impl Survivors {
     /// # Errors
     /// A floor is wrong, or a record is unreadable.
     pub fn plan(&self, floors: &Floors) -> Result<Loss, Failure> {
+        if let Some(damaged) = self.0.iter().find(|survivor| survivor.node.log_error.is_some() && !floors.is_empty()) {
+            let message = format!("a floor cannot be checked against the unreadable log in {}", damaged.dir.display());
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                message,
+                "run `stampede repair log`, or leave out --floor to seal the series",
+            ));
+        }
         let best = &self.best().node;
         Loss::new(&best.identity.cluster_id, best.committed.clone(), &self.later_records()?, floors)
     }

@@ -14,6 +14,7 @@ use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
 use parking_lot::{Mutex, RwLock};
 
+use crate::limits;
 use crate::storage::keys::{self, TABLE_COUNT};
 
 /// The memory that a write takes besides its key and value, in all the lists that refer to it.
@@ -36,7 +37,9 @@ struct Writes {
     bytes: Vec<u8>,
     list: Vec<Write>,
     /// The hash and the newest write of each key in the tables that have look-ups.
-    newest: HashTable<(u32, u32)>,
+    newest: [HashTable<(u32, u32)>; TABLE_COUNT],
+    /// The write with the highest key in each of those. A new time-ordered id is higher still.
+    highest: [Option<u32>; TABLE_COUNT],
     of_table: [Vec<u32>; TABLE_COUNT],
 }
 
@@ -85,15 +88,16 @@ impl Writes {
         (self.key(number).to_vec(), self.value(number).map(<[u8]>::to_vec))
     }
 
-    /// Merges the table's new writes into `sorted`, from the back, so that keys which arrive in
-    /// order move nothing.
-    fn sort(&self, table: usize, sorted: &mut Vec<u32>) {
+    /// Merges the table's first `count` writes into `sorted`, from the back, so that keys which
+    /// arrive in order move nothing.
+    fn sort(&self, table: usize, count: usize, sorted: &mut Vec<u32>) {
         let mut unmoved = sorted.len();
-        let mut new = self.of_table[table][unmoved..].to_vec();
+        let mut new = self.of_table[table][unmoved..count].to_vec();
         new.sort_by_key(|number| self.key(*number));
         sorted.resize(unmoved + new.len(), 0);
         for (rank, number) in new.into_iter().enumerate().rev() {
-            let at = sorted[..unmoved].partition_point(|old| self.key(*old) <= self.key(number));
+            let (old, is_lower) = (&sorted[..unmoved], |old: &u32| self.key(*old) <= self.key(number));
+            let at = if old.last().is_none_or(is_lower) { unmoved } else { old.partition_point(is_lower) };
             sorted.copy_within(at..unmoved, at + rank + 1);
             (sorted[at + rank], unmoved) = (number, at);
         }
@@ -103,6 +107,17 @@ impl Writes {
 impl WriteBuffer {
     pub(super) fn with_capacity(bytes: usize) -> Self {
         Self { writes: RwLock::new(Writes { bytes: Vec::with_capacity(bytes), ..Writes::default() }), ..Self::default() }
+    }
+
+    /// Empties the buffer and keeps its memory, because the kernel would have to zero new pages.
+    pub(super) fn recycled(mut self) -> Self {
+        let Writes { bytes, list, newest, highest, of_table } = self.writes.get_mut();
+        bytes.clear();
+        list.clear();
+        newest.iter_mut().for_each(HashTable::clear);
+        highest.fill(None);
+        of_table.iter_mut().chain(self.sorted.iter_mut().map(Mutex::get_mut)).for_each(Vec::clear);
+        self
     }
 
     pub(super) fn size_bytes(&self) -> usize {
@@ -129,13 +144,16 @@ impl WriteBuffer {
     }
 
     fn write(&self, kind: Kind, key: &[u8], value: &[u8]) {
-        let Writes { bytes, list, newest, of_table } = &mut *self.writes.write();
-        let number = narrow(list.len());
+        let Writes { bytes, list, newest, highest, of_table } = &mut *self.writes.write();
+        let (number, table) = (narrow(list.len()), usize::from(key[0]));
         let mut previous = number;
         if keys::has_look_ups(key[0]) {
             let hash = self.hash(key);
             let is_same = |other: &(u32, u32)| other.0 == hash && list[other.1 as usize].key(bytes) == key;
-            match newest.entry(widen(hash), is_same, |other| widen(other.0)) {
+            if highest[table].is_none_or(|highest| list[highest as usize].key(bytes) < key) {
+                highest[table] = Some(number);
+            }
+            match newest[table].entry(widen(hash), is_same, |other| widen(other.0)) {
                 Entry::Occupied(entry) => previous = std::mem::replace(&mut entry.into_mut().1, number),
                 Entry::Vacant(entry) => drop(entry.insert((hash, number))),
             }
@@ -144,13 +162,15 @@ impl WriteBuffer {
         bytes.extend_from_slice(key);
         bytes.extend_from_slice(value);
         list.push(Write { key_start, value_start, end: narrow(bytes.len()), previous, kind });
-        of_table[usize::from(key[0])].push(number);
+        of_table[table].push(number);
     }
 
     fn with_sorted<T>(&self, table: usize, read: impl FnOnce(&Writes, &[u32]) -> T) -> T {
-        let (mut sorted, writes) = (self.sorted[table].lock(), self.writes.read());
-        writes.sort(table, &mut sorted);
-        read(&writes, &sorted)
+        let (mut sorted, count) = (self.sorted[table].lock(), self.writes.read().of_table[table].len());
+        while sorted.len() < count {
+            self.writes.read().sort(table, count.min(sorted.len() + limits::LEDGER_SORT_STEP_KEYS), &mut sorted);
+        }
+        read(&self.writes.read(), &sorted)
     }
 
     /// Visits the net change of each key in a table, in key order. Writes block meanwhile.
@@ -159,8 +179,9 @@ impl WriteBuffer {
         table: u8,
         mut visit: impl FnMut(&[u8], Option<&[u8]>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let sorted = self.with_sorted(table.into(), |_, sorted| sorted.to_vec());
+        let (table, mut sorted) = (usize::from(table), self.sorted[usize::from(table)].lock().clone());
         let writes = self.writes.read();
+        writes.sort(table, writes.of_table[table].len(), &mut sorted);
         for versions in sorted.chunk_by(|one, next| writes.key(*one) == writes.key(*next)) {
             let (oldest, newest) = (versions[0], versions[versions.len() - 1]);
             let value = writes.value(newest);
@@ -194,8 +215,10 @@ impl BufferView {
     /// must not use the buffer.
     pub(super) fn find<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<Option<T>> {
         assert!(keys::has_look_ups(key[0]), "table {} is read only by range", key[0]);
-        let (hash, writes) = (self.buffer.hash(key), self.buffer.writes.read());
-        let mut number = writes.newest.find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?.1;
+        let (table, writes) = (usize::from(key[0]), self.buffer.writes.read());
+        writes.highest[table].filter(|highest| key <= writes.key(*highest))?;
+        let hash = self.buffer.hash(key);
+        let mut number = writes.newest[table].find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?.1;
         while number >= self.visible {
             number = Some(writes.list[number as usize].previous).filter(|previous| *previous < number)?;
         }

@@ -24,10 +24,10 @@
 mod account_index;
 mod buffer;
 mod empty_ranges;
+mod entry_writer;
 mod flush;
 mod generation;
 mod history;
-mod indexes;
 mod list;
 mod merge;
 #[cfg(feature = "planted-bugs")]

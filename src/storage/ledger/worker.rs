@@ -16,18 +16,18 @@ use parking_lot::Mutex;
 use rocksdb::checkpoint::Checkpoint;
 use tokio::sync::oneshot;
 
+use super::entry_writer::write_entry;
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
-use super::source::{ReadSource, Records};
+use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::write_behind::WriteBehind;
 use super::writer_view::WriterView;
-use super::{Generation, RecentDigests, RefundsDue, account_index, indexes};
-use crate::domain::{Change, Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
+use super::{Generation, RecentDigests, RefundsDue, account_index};
+use crate::domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use crate::limits;
 use crate::planted::Bug;
-use crate::storage::apply::{DecidedEntry, decide_entry};
-use crate::storage::digest::EncodedRecord;
+use crate::storage::apply::decide_entry;
 use crate::storage::files::{remove_dir, rocks};
 use crate::storage::keys::Table;
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
@@ -212,8 +212,9 @@ impl Worker {
         for entry in entries {
             check_contiguous(&self.meta, entry)?;
             let base = WriterView { records: Records::real(&self.store), passed: Some(&passed) };
-            let decided = decide_entry(&mut Overlay::new(&base), &mut self.meta, entry)?;
-            self.write(&decided)?;
+            let mut overlay = Overlay::new(&base);
+            let decided = decide_entry(&mut overlay, &mut self.meta, entry)?;
+            write_entry(&self.store, overlay, &decided.audit, &mut self.meta.digest, &mut self.refunds_due)?;
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
@@ -237,53 +238,24 @@ impl Worker {
     fn apply_in_memory(&mut self, entry: &CommittedEntry) -> Option<Result<Vec<Reply>, StorageError>> {
         check_contiguous(&self.meta, entry).ok()?;
         let mut meta = self.meta.clone();
-        self.store.is_memory_only = true;
+        self.store.is_memory_only.set(true);
         let base = WriterView { records: Records::real(&self.store), passed: None };
-        let decided = decide_entry(&mut Overlay::new(&base), &mut meta, entry);
-        self.store.is_memory_only = false;
+        let mut overlay = Overlay::new(&base);
+        let decided = decide_entry(&mut overlay, &mut meta, entry);
+        self.store.is_memory_only.set(false);
         // The ledger thread meets any real error again, and reports it.
         let decided = decided.ok()?;
         // A panic must not leave half an entry for a later flush.
         self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
         self.meta = meta;
-        self.failed = self.write(&decided).and_then(|()| self.publish(self.published.load().watermarks())).err();
+        let written = write_entry(&self.store, overlay, &decided.audit, &mut self.meta.digest, &mut self.refunds_due);
+        self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
             return Some(Err(error.clone()));
         }
         push_digests(&self.recent_digests, &[(entry.position.index, self.meta.digest)]);
         crash_point::reach("ledger.apply.before_answer");
         Some(Ok(decided.replies))
-    }
-
-    /// Writes an entry's records and their indexes, and updates the digest.
-    fn write(&mut self, DecidedEntry { edits, audit, .. }: &DecidedEntry) -> Result<(), StorageError> {
-        crash_point::reach("ledger.apply.before_write");
-        let (buffer, digest) = (self.store.buffer(), &mut self.meta.digest);
-        let mut record = EncodedRecord::default();
-        for edit in edits {
-            record.encode(&edit.after);
-            let EncodedRecord { key, value } = &record;
-            // The digest must lose exactly the bytes that it gained. Another version of the program
-            // may have encoded the same record differently.
-            if edit.before.is_some() {
-                self.store.find(key, |old| digest.remove(key, old))?;
-            }
-            if value.is_empty() {
-                buffer.delete(key);
-            } else {
-                digest.add(key, value);
-                buffer.put(key, value);
-            }
-            if let Some(Change::Refund(before)) = &edit.before {
-                self.refunds_due.remove(before);
-            }
-            if let Change::Refund(refund) = &edit.after {
-                self.refunds_due.add(refund);
-            }
-        }
-        indexes::update(buffer, edits);
-        buffer.put(&audit.key, &audit.value);
-        Ok(())
     }
 
     fn publish(&self, passed: Watermarks) -> Result<(), StorageError> {

@@ -4,7 +4,7 @@
 //! flushes it. There is one flush at a time, so the writer waits if it fills the next buffer first.
 //! Nothing else writes to the database.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Instant;
@@ -25,10 +25,12 @@ use crate::storage::{LedgerMeta, StorageError, keys};
 
 pub(super) struct WriteBehind {
     layers: Layers,
+    /// The last flushed buffer. It is used again unless a reader still has it.
+    spare: Option<Arc<WriteBuffer>>,
     buffer_created_at: Instant,
     empty: RefCell<EmptyRanges>,
     /// While set, a look-up that needs the database fails instead.
-    pub(super) is_memory_only: bool,
+    pub(super) is_memory_only: Cell<bool>,
     flushing: Option<JoinHandle<Result<(), StorageError>>>,
     merging: Option<JoinHandle<()>>,
 }
@@ -45,9 +47,10 @@ impl WriteBehind {
     pub(super) fn new(generation: &Arc<Generation>) -> Self {
         Self {
             layers: Layers::new(new_buffer(generation), generation),
+            spare: None,
             buffer_created_at: Instant::now(),
             empty: RefCell::default(),
-            is_memory_only: false,
+            is_memory_only: Cell::new(false),
             flushing: None,
             merging: None,
         }
@@ -88,7 +91,8 @@ impl WriteBehind {
             full.put(&keys::META, &encode_meta(meta));
             account_index::mark_complete(&full, meta);
         }
-        self.layers.buffers.insert(0, new_buffer(&generation));
+        let spare = self.spare.take().and_then(Arc::into_inner).map(WriteBuffer::recycled);
+        self.layers.buffers.insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));
         self.buffer_created_at = Instant::now();
         self.flushing = Some(spawn("ledger-flush", move || then(&generation, flush(&generation, &full)))?);
         Ok(())
@@ -108,6 +112,7 @@ impl WriteBehind {
         let Some(flushing) = self.flushing.take() else { return Ok(()) };
         flushing.join().map_err(|_| io("write the ledger")("its thread panicked"))??;
         let generation = Arc::clone(self.generation());
+        self.spare = self.layers.buffers.pop().map(|flushed| flushed.buffer);
         self.layers = Layers::new(self.layers.buffers[0].clone(), &generation);
         self.empty.take();
         if self.merging.as_ref().is_none_or(JoinHandle::is_finished) {
@@ -137,7 +142,7 @@ impl ReadSource for WriteBehind {
         if empty.contains(key) {
             return Ok(None);
         }
-        if self.is_memory_only {
+        if self.is_memory_only.get() {
             return Err(io("read the ledger")("the record is not in memory"));
         }
         let found = self.layers.find_flushed(key, read)?;

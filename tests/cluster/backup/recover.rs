@@ -108,6 +108,7 @@ fn committed_entries_that_only_the_log_has_are_kept() {
 
     fs::remove_dir_all(old.data_dir(1).join("log")).unwrap();
     assert_refused(&old.stampede(&["recover", "plan", "--from", &dir]), 0, &["only the ledger", "log/CURRENT"]);
+    assert_refused(&old.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]), 5, &["unreadable log"]);
 }
 
 #[test]

@@ -57,7 +57,8 @@ fn undecodable_committed_entry_is_fatal_at_startup() {
 #[test]
 fn undecodable_applied_entry_is_fatal_on_export() {
     let mut cluster = running_alone();
-    cluster.kill(1);
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success());
     with_log(&cluster, |log| {
         let last = log.read_state().unwrap().last.unwrap();
         write(log, LogWrite::Truncate { from_index: last.index });

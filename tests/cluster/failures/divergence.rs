@@ -36,7 +36,8 @@ fn diverged_node_is_identified_and_stops_serving() {
     let leader = cluster.until_leader();
     let odd = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     until("all hold the order", || cluster.same_digest());
-    cluster.kill(odd);
+    cluster.send_sigterm(odd);
+    assert!(cluster.wait(odd).success());
     change_the_account_of(&order, &cluster, odd);
     cluster.start(odd);
     until("it is ready: nobody has looked at the order", || cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200));

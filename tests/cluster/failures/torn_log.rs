@@ -25,7 +25,7 @@ fn repaired_follower_rejoins_unless_it_had_acknowledged_the_cut_write() {
     let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
     let leader = cluster.until_leader();
     let node = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
-    let (log, ledger) = (cluster.data_dir(node).join("log"), cluster.data_dir(node).join("ledger/1"));
+    let log = cluster.data_dir(node).join("log");
     let sells = |cluster: &Cluster| cluster.stampede(&["order", "place", "--series", "CPN"]).status.success();
 
     // A power cut during a write: its first page is lost, and its second is not.
@@ -40,7 +40,7 @@ fn repaired_follower_rejoins_unless_it_had_acknowledged_the_cut_write() {
     cluster.start(node);
     until("all hold the same", || cluster.same_digest());
 
-    // A disk that damages what the node has acknowledged, and what its ledger has not yet synced.
+    // A disk that damages what the node has acknowledged, and what its ledger has not yet flushed.
     let other = cluster.nodes().into_iter().find(|other| ![node, leader].contains(other)).unwrap();
     let wal = newest_wal(&log);
     let intact = fs::read(&wal).unwrap().len();
@@ -52,7 +52,6 @@ fn repaired_follower_rejoins_unless_it_had_acknowledged_the_cut_write() {
     let mut bytes = fs::read(&wal).unwrap();
     bytes[intact..].fill(0x5a);
     fs::write(wal, bytes).unwrap();
-    fs::write(newest_wal(&ledger), []).unwrap();
     start_and_repair(&mut cluster, node);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22), "{}", cluster.log(node));

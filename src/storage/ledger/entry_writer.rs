@@ -1,0 +1,98 @@
+//! The writes of one entry: its records, the index entries that derive from them, and its audit
+//! record.
+
+use super::RefundsDue;
+use super::buffer::WriteBuffer;
+use super::source::ReadSource;
+use super::write_behind::WriteBehind;
+use crate::domain::ledger::Edit;
+use crate::domain::{Change, LedgerView, Overlay};
+use crate::storage::digest::EncodedRecord;
+use crate::storage::{StateDigest, StorageError, crash_point, keys};
+
+/// Moves the overlay's edits to the write buffer, and updates the sums over them. After an error
+/// the buffer must not be flushed.
+pub(super) fn write_entry(
+    store: &WriteBehind,
+    overlay: Overlay<'_, impl LedgerView>,
+    audit: &EncodedRecord,
+    digest: &mut StateDigest,
+    refunds_due: &mut RefundsDue,
+) -> Result<(), StorageError> {
+    crash_point::reach("ledger.apply.before_write");
+    let (buffer, mut record, mut last, mut result) = (store.buffer(), EncodedRecord::default(), Vec::new(), Ok(()));
+    overlay.finish(|edit| {
+        record.encode(&edit.after);
+        let EncodedRecord { key, value } = &record;
+        // The digest must lose exactly the bytes that it gained. Another version of the program may
+        // have encoded the same record differently.
+        if edit.before.is_some()
+            && let Err(error) = store.find(key, |old| digest.remove(key, old))
+        {
+            result = Err(error);
+        }
+        if value.is_empty() {
+            buffer.delete(key);
+        } else {
+            digest.add(key, value);
+            buffer.put(key, value);
+        }
+        if let Some(Change::Refund(before)) = &edit.before {
+            refunds_due.remove(before);
+        }
+        if let Change::Refund(refund) = &edit.after {
+            refunds_due.add(refund);
+        }
+        update_indexes(buffer, &edit, &mut last);
+    });
+    last.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
+    result
+}
+
+/// What is added to `last` must be written after all edits, because an entry may free an alias and
+/// give it to another payment.
+fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecord>) {
+    let (before, (drill, after)) = (edit.before.as_ref().map(|change| change.in_ledger().1), edit.after.in_ledger());
+    let here = |key| keys::in_ledger(drill, key);
+    match before {
+        Some(Change::Refund(refund)) if refund.settled.is_none() => buffer.delete(&here(keys::refund_due(refund.due))),
+        Some(Change::Payment(payment)) => payment.alias_names().for_each(|alias| buffer.delete(&here(keys::alias(&alias)))),
+        _ => {}
+    }
+    match after {
+        Change::Order(order) => {
+            if before.is_none() {
+                buffer.insert(&here(keys::account_order(&order.account, order.id)), &[]);
+            }
+            let waited = matches!(before, Some(Change::Order(before)) if before.is_awaiting_payment());
+            match (waited, order.is_awaiting_payment()) {
+                (false, true) => buffer.insert(&here(keys::expiry(order.expires_at, order.id)), &[]),
+                (true, false) => buffer.delete(&here(keys::expiry(order.expires_at, order.id))),
+                _ => {}
+            }
+            let had_stamps = matches!(before, Some(Change::Order(before)) if before.issue().is_some());
+            if let Some(issue) = order.issue().filter(|_| !had_stamps) {
+                buffer.put(&here(keys::holder(order.series, issue.first)), &keys::holder_value(order.id, order.quantity.get()));
+            }
+        }
+        Change::Refund(refund) if refund.settled.is_none() => {
+            last.push(EncodedRecord { key: here(keys::refund_due(refund.due)), value: keys::refund(&refund.payment) });
+        }
+        Change::Payment(payment) => {
+            let id = payment.name.payment_id.as_str();
+            last.extend(payment.alias_names().map(|alias| EncodedRecord { key: here(keys::alias(&alias)), value: id.into() }));
+        }
+        Change::Stamping(stamping) => {
+            buffer.put(&here(keys::document(stamping.series, stamping.number)), stamping.document.as_bytes());
+        }
+        Change::Totals(totals) => {
+            let had_unpaid = matches!(before, Some(Change::Totals(before)) if before.orders_awaiting_payment > 0);
+            match (drill, had_unpaid, totals.orders_awaiting_payment > 0) {
+                (Some(drill), false, true) => buffer.put(&keys::unpaid_drill(drill), &[]),
+                (Some(drill), true, false) => buffer.delete(&keys::unpaid_drill(drill)),
+                _ => {}
+            }
+        }
+        _ => {}
+    }
+}
