@@ -28,7 +28,7 @@ pub struct NodeSettings {
     /// Maximum election timeout, and also the leader's lease. The longest pause after a leader dies
     /// is about this plus `election_timeout_min`.
     pub election_timeout_max: Duration,
-    /// Log entries between two snapshots.
+    /// Most log entries between two snapshots.
     pub snapshot_after_entries: u64,
     /// Log entries kept behind a snapshot, so that a node that was briefly down can catch up
     /// without one.
@@ -43,6 +43,27 @@ impl NodeSettings {
     /// A member that has acknowledged no heartbeat for this long counts as unreachable.
     pub(super) fn member_heard_within(&self) -> Duration {
         self.election_timeout_max.max(limits::MEMBER_CONTACT_TIMEOUT)
+    }
+}
+
+/// Limits of the log in bytes of encoded entries. Those in [`NodeSettings`] apply as well.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogBudget {
+    /// Most log between two snapshots.
+    pub snapshot_after_bytes: u64,
+    /// Most log kept behind the newest snapshot.
+    pub kept_bytes: u64,
+    /// The same, while a node that was sent a snapshot needs it.
+    pub catch_up_bytes: u64,
+}
+
+impl Default for LogBudget {
+    fn default() -> Self {
+        Self {
+            snapshot_after_bytes: limits::LOG_BYTES_DEFAULT,
+            kept_bytes: limits::LOG_BYTES_DEFAULT,
+            catch_up_bytes: limits::CATCH_UP_LOG_BYTES_DEFAULT,
+        }
     }
 }
 

@@ -8,6 +8,7 @@
 
 pub mod admission;
 pub mod api;
+mod compaction;
 mod health;
 pub mod levels;
 pub mod members;

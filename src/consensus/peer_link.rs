@@ -69,6 +69,7 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
     fn pre_vote(&self, request: VoteRequest, within: Duration) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
 
     /// Sends a snapshot. It carries its own metadata, so only the leader's vote is added.
+    /// `within` limits the time without progress, not the whole transfer.
     fn install_snapshot(
         &self,
         vote: Vote,

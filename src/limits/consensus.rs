@@ -54,15 +54,53 @@ pub const APPLY_COMMANDS_MAX: usize = 4_000;
 /// How stale the saved committed position of an idle node may be. Under load it is saved with every
 /// append.
 pub const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
-/// Timeout for sending and installing a snapshot. It allows for gigabytes over a slow link.
-pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
-/// Delay before a pending snapshot request is repeated.
-pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
 /// Timeout of one ReadIndex round from a follower to the leader. Several rounds fit in a caller's
 /// deadline.
 pub const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
 /// Polling interval for changes of which openraft sends no notification.
 pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+// Snapshots and log compaction
+
+/// Default bytes of log between two snapshots, and behind the newest. Each is 37 seconds of 60,000
+/// orders a second.
+pub const LOG_BYTES_DEFAULT: u64 = 256 << 20;
+/// Default bytes of log kept for a node that catches up by snapshot: 20 minutes at the same rate.
+pub const CATCH_UP_LOG_BYTES_DEFAULT: u64 = 8 << 30;
+/// A node with a low disk divides its byte limits by this. With no log at all, it would snapshot
+/// continuously, and send the whole ledger to a follower that lags for a moment.
+pub const LOW_DISK_LOG_DIVISOR: u64 = 16;
+/// Interval at which the log is compared with its limits. Under full load it grows by 1 MiB.
+pub const LOG_COMPACTION_INTERVAL: Duration = Duration::from_millis(100);
+/// Resolution of the index of the log's size. It takes 256 KiB of memory for each GiB of log.
+pub const LOG_SIZE_MARK_BYTES: u64 = 64 << 10;
+/// Entries read after a start to estimate the size of the stored log: 30 MiB of full batches.
+pub const LOG_SIZE_SAMPLES: u64 = 512;
+/// Percentage of a limit from which the first member may take its snapshot, and how much earlier
+/// each further member may. The remaining quarter lasts a round of turns under full load.
+pub const SNAPSHOT_EARLY_PERCENT: u64 = 75;
+pub const SNAPSHOT_EARLY_PERCENT_STEP: u64 = 4;
+/// Length of a member's turn to take a snapshot, and the part of it in which one may start. The
+/// rest is for the flush, and for clock skew.
+pub const SNAPSHOT_TURN_MS: u64 = 2_000;
+pub const SNAPSHOT_TURN_START_MS: u64 = 500;
+/// Delay before a pending snapshot request is repeated.
+pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
+/// Default bytes per second of one snapshot transfer: half of a slow network volume.
+pub const SNAPSHOT_RATE_DEFAULT: u64 = 64 << 20;
+/// The lowest rate. Several chunks fit in [`SNAPSHOT_STALL_TIMEOUT`].
+pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
+/// How long a transfer, or the replication after it, may make no progress. It allows for the sync
+/// of a whole table on a slow disk.
+pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same with a peer of release 0.1.0, which is silent while it scans the whole ledger.
+pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// Interval at which a receiver reports that it is still verifying or installing.
+pub const SNAPSHOT_PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+/// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
+pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// Consecutive I/O errors on its own snapshot that stop a sender. The attempts span six seconds.
+pub const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
 
 // Proposal queue (`consensus::admission`). Each limit is compared with the commands queued in all
 // priority classes together.

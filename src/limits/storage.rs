@@ -88,6 +88,19 @@ pub const SNAPSHOTS_KEPT: usize = 2;
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.
 pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
+/// A receiver needs the space of the missing files, plus that divided by this for the entries that
+/// follow the snapshot.
+pub const SNAPSHOT_HEADROOM_DIVISOR: u64 = 8;
+/// How long the tables of an interrupted transfer are kept. It covers a reboot of either node.
+pub const SNAPSHOT_RESUME_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+/// Chunks in one step of the scrub, and the pause between steps: 4 MiB/s, which is 3 % of a slow
+/// network volume and covers 14 GiB an hour.
+pub const SCRUB_STEP_CHUNKS: usize = 16;
+pub const SCRUB_STEP_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay of the first pass, which leaves the disk to the recovery after a start.
+pub const SCRUB_START_DELAY: Duration = Duration::from_secs(5 * 60);
+/// Least time between the starts of two passes, so that a small ledger is not read continuously.
+pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 128 MiB each, this is far more than any ledger needs.

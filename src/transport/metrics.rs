@@ -240,6 +240,7 @@ methods! {
         vote "Vote" "unary";
         pre_vote "PreVote" "unary";
         install_snapshot "InstallSnapshot" "client_stream";
+        transfer_snapshot "TransferSnapshot" "bidi_stream";
         peer_transfer_leader "TransferLeader" "unary";
         propose "Propose" "unary";
         read_index "ReadIndex" "unary";

@@ -10,7 +10,7 @@
 //!   on the admin port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
 //! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
-//!   identity and the join protocol.
+//!   identity and the join protocol. `snapshot_intake` receives snapshots.
 //!
 //! Shared parts, in the order in which a client call meets them:
 //! - [`server`]: sets up the gRPC ports, with health checks and reflection.
@@ -38,6 +38,8 @@ pub mod peers;
 mod repeats;
 pub mod security;
 pub mod server;
+mod snapshot_intake;
+pub(crate) mod throttle;
 pub mod wire;
 
 pub use connection::listener::Listener;

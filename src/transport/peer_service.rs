@@ -1,26 +1,26 @@
 //! `stampede.raft.v1.PeerService`: checks calls from other nodes and passes them to consensus.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status, Streaming};
 
 use super::peers::ClusterIdentity;
+use super::snapshot_intake::SnapshotIntake;
 use crate::consensus::MemberError;
 use crate::domain::FeatureLevel;
 use crate::proto::raft::peer_service_server::PeerService;
-use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest, DigestResponse,
     IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse, admit_response,
+    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
 };
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
@@ -38,6 +38,7 @@ pub struct Peers {
     identity: ClusterIdentity,
     calls: Arc<CallMetrics>,
     on_storage_error: OnStorageError,
+    snapshots: SnapshotIntake,
     /// Becomes true when the port closes. It ends the peers' streams, which never end by
     /// themselves.
     stop: watch::Receiver<bool>,
@@ -52,7 +53,7 @@ impl Peers {
         on_storage_error: OnStorageError,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        Self { node, identity, calls, on_storage_error, stop }
+        Self { snapshots: SnapshotIntake::new(node.clone(), stop.clone()), node, identity, calls, on_storage_error, stop }
     }
 
     fn check_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
@@ -87,14 +88,10 @@ impl Peers {
     }
 }
 
-/// Error for a failed snapshot transfer. This node is healthy, and none of its state was replaced.
-fn transfer_failed(message: impl Into<String>) -> Status {
-    Failure::new(Reason::PeerRefused, message).status()
-}
-
 #[tonic::async_trait]
 impl PeerService for Peers {
     type AppendStream = BoxStream<'static, Result<AppendResponse, Status>>;
+    type TransferSnapshotStream = ReceiverStream<Result<SnapshotProgress, Status>>;
 
     async fn append(&self, request: Request<Streaming<AppendRequest>>) -> Result<Response<Self::AppendStream>, Status> {
         let call = self.calls.append.start();
@@ -190,33 +187,30 @@ impl PeerService for Peers {
             .install_snapshot
             .count(async {
                 self.check_member(request.metadata())?;
-                let mut parts = request.into_inner();
-                let Some(Part::Header(header)) = parts.message().await?.and_then(|first| first.part) else {
-                    return Err(transfer_failed("a snapshot must start with its header"));
-                };
-                let manifest = header.manifest.ok_or_else(|| transfer_failed("the snapshot has no manifest"))?;
-                let receiver = self.node.ledger().receive_snapshot(manifest);
-                let mut receiver = receiver.map_err(|error| transfer_failed(error.to_string()))?;
-                let mut stopped = pin!(stopped(self.stop.clone()));
-                loop {
-                    let part = tokio::select! {
-                        part = parts.message() => part?,
-                        // A snapshot may be gigabytes. The leader resends it after this node
-                        // restarts.
-                        () = &mut stopped => return Err(transfer_failed("the node is stopping")),
-                    };
-                    let Some(part) = part else { break };
-                    let Some(Part::Chunk(chunk)) = part.part else {
-                        return Err(transfer_failed("only chunks may follow the snapshot header"));
-                    };
-                    receiver.write(chunk).await.map_err(|error| transfer_failed(error.to_string()))?;
-                }
-                let snapshot = receiver.finish().await.map_err(|error| transfer_failed(error.to_string()))?;
-                let meta = snapshot.meta().clone();
-                let installed = self.node.on_install_snapshot(header.vote, &meta, snapshot).await;
-                Ok(Response::new(installed.map_err(Failure::from)?))
+                self.snapshots.receive_whole(request.into_inner()).await.map(Response::new)
             })
             .await
+    }
+
+    async fn transfer_snapshot(
+        &self,
+        request: Request<Streaming<SnapshotRequest>>,
+    ) -> Result<Response<Self::TransferSnapshotStream>, Status> {
+        // A node whose level is capped at 0 stands in for release 0.1.0.
+        #[cfg(feature = "drill-controls")]
+        if self.node.ledger().supported_level() == FeatureLevel::BASE {
+            return Err(Status::unimplemented("this node's feature level is capped at 0"));
+        }
+        let call = self.calls.transfer_snapshot.start();
+        self.check_member(request.metadata())?;
+        let ((reports, progress), snapshots) = (mpsc::channel(1), self.snapshots.clone());
+        // In its own task, a complete snapshot is installed even if the connection breaks.
+        tokio::spawn(async move {
+            let last = snapshots.resume(request.into_inner(), &reports).await;
+            call.end(last.as_ref().map_or_else(Status::code, |_| Code::Ok));
+            drop(reports.send(last.map(|step| SnapshotProgress { step: Some(step) })).await);
+        });
+        Ok(Response::new(ReceiverStream::new(progress)))
     }
 
     async fn transfer_leader(

@@ -54,7 +54,7 @@ where
 }
 
 /// Whether a command submitted at this node is committed and applied.
-async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> bool {
+pub async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> bool {
     let command = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
     matches!(workload.call(node_id, vec![command], within).await.as_slice(), [Answer::Replied(_)])
 }

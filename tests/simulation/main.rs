@@ -16,6 +16,7 @@
 
 mod checks;
 mod cluster;
+mod compaction;
 mod directed;
 mod disk;
 mod divergence;

@@ -55,6 +55,8 @@ struct State {
     /// Counts a node's deaths: what was sent to an earlier life is lost.
     lives: BTreeMap<u64, u64>,
     faults: NetworkFaults,
+    /// How long the files of a snapshot take to arrive.
+    snapshot_time: Option<Duration>,
 }
 
 /// Cheap to clone: clones share the network.
@@ -66,7 +68,8 @@ pub struct Network {
 
 impl Network {
     pub fn new(world: World, faults: NetworkFaults) -> Self {
-        let state = State { cuts: BTreeMap::new(), nodes: BTreeMap::new(), lives: BTreeMap::new(), faults };
+        let state =
+            State { cuts: BTreeMap::new(), nodes: BTreeMap::new(), lives: BTreeMap::new(), faults, snapshot_time: None };
         Self { world, state: Arc::new(Mutex::new(state)) }
     }
 
@@ -76,6 +79,10 @@ impl Network {
 
     pub fn set_faults(&self, faults: NetworkFaults) {
         self.lock().faults = faults;
+    }
+
+    pub fn set_snapshot_time(&self, time: Duration) {
+        self.lock().snapshot_time = Some(time);
     }
 
     pub fn attach(&self, node_id: u64, node: Arc<SimNode>) {
@@ -382,6 +389,11 @@ impl PeerLink for SimLink {
         within: Duration,
     ) -> Result<SnapshotResponse, SnapshotSendError> {
         self.network.world.count("snapshots sent");
+        let time = self.network.lock().snapshot_time;
+        if let Some(time) = time {
+            self.connect()?;
+            sleep(time).await;
+        }
         let install = |node: Arc<SimNode>, vote| async move {
             node.on_install_snapshot(Some(vote), snapshot.meta(), snapshot.clone()).await
         };

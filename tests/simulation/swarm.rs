@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
-use stampede::consensus::Safeguard;
+use stampede::consensus::{LogBudget, Safeguard};
 use stampede::domain::FeatureLevel;
 
 use crate::cluster::NODES;
@@ -111,6 +111,7 @@ pub struct Swarm {
     /// seconds.
     pub snapshot_after_entries: u64,
     pub entries_kept_after_snapshot: u64,
+    pub log_budget: LogBudget,
     pub append_entries_max: u64,
     pub entries_in_flight_max: usize,
     /// The member that [`SPARE`](crate::cluster::SPARE) replaces during the run.
@@ -133,6 +134,12 @@ impl Swarm {
         if world.draw(RngStream::Swarm, |rng| rng.random_bool(0.3)) {
             swarm.schedule.kinds.push(FaultKind::LowDisks);
         }
+        let bytes = |range| world.draw(RngStream::Swarm, |rng| rng.random_range::<u64, std::ops::Range<u64>>(range));
+        swarm.log_budget = LogBudget {
+            snapshot_after_bytes: bytes(2_000..100_000),
+            kept_bytes: bytes(0..10_000),
+            catch_up_bytes: bytes(0..50_000),
+        };
         swarm
     }
 
@@ -189,6 +196,7 @@ impl Swarm {
                 payment_window: Duration::from_millis(rng.random_range(1_000..3_000)),
                 snapshot_after_entries: rng.random_range(20..400),
                 entries_kept_after_snapshot: rng.random_range(0..60),
+                log_budget: LogBudget::default(),
                 append_entries_max: rng.random_range(1..64),
                 entries_in_flight_max: rng.random_range(1..=4),
                 replaces: None,
@@ -222,6 +230,7 @@ impl Swarm {
         swarm.network = swarm.network.calm();
         swarm.schedule.kinds.clear();
         swarm.replaces = None;
+        swarm.log_budget = LogBudget::default();
         swarm
     }
 

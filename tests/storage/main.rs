@@ -14,6 +14,7 @@ mod ledger_recovery;
 mod log;
 mod log_repair;
 mod snapshot;
+mod snapshot_reuse;
 mod start;
 mod strict;
 mod support;

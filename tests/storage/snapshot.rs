@@ -15,7 +15,7 @@ use tokio_stream::StreamExt;
 use crate::audit::raise_level;
 use crate::support::{Twin, assert_sound, entries, files_with, open_ledger, order_id};
 
-async fn ledger_with(count: u64) -> (TempDir, RocksLedger) {
+pub(crate) async fn ledger_with(count: u64) -> (TempDir, RocksLedger) {
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     ledger.apply(entries(5, count)).await.unwrap();
@@ -38,7 +38,7 @@ async fn transfer(
     receiver.finish().await
 }
 
-fn names(dir: &Path) -> Vec<String> {
+pub(crate) fn names(dir: &Path) -> Vec<String> {
     let mut names: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
     names
@@ -284,7 +284,7 @@ async fn snapshot_in_unsupported_format_is_rejected() {
 
 /// Files are removed on another thread, and a transfer's thread drops its handle shortly after the
 /// stream ends.
-async fn wait_until(condition: impl Fn() -> bool) {
+pub(crate) async fn wait_until(condition: impl Fn() -> bool) {
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
     while !condition() {
         assert!(tokio::time::Instant::now() < deadline, "timed out");

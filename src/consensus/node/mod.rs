@@ -24,7 +24,10 @@ use openraft::{AsyncRuntime, Config, Instant as _, Raft};
 use tokio::sync::Semaphore;
 
 use super::admission;
-use super::api::{Clock, Consistency, NodeSettings, Read, ReadError, RetryReason, StartError, SubmitError, Submitted};
+use super::api::{
+    Clock, Consistency, LogBudget, NodeSettings, Read, ReadError, RetryReason, StartError, SubmitError, Submitted,
+};
+use super::compaction::catch_up::CatchUps;
 use super::health::cluster_clock::ClusterClock;
 use super::health::disk_space::LowDiskState;
 use super::health::divergence::DivergenceState;
@@ -49,7 +52,7 @@ use crate::domain::Command;
 use crate::limits;
 use crate::planted::{self, Bug};
 use crate::storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
-use tasks::{disk_floor, disk_stall, divergence, expiry};
+use tasks::{compaction, disk_floor, disk_stall, divergence, expiry};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
@@ -65,6 +68,8 @@ where
 
 pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) settings: NodeSettings,
+    pub(super) log_budget: LogBudget,
+    pub(super) catch_ups: Arc<CatchUps<RT>>,
     pub(super) raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
     pub(super) log: RaftLog<L>,
     pub(super) ledger: S,
@@ -121,8 +126,22 @@ where
     /// # Errors
     /// The settings are invalid, or the log and the ledger are inconsistent.
     pub async fn start(settings: NodeSettings, log: L, ledger: S, peers: P, clock: Clock) -> Result<Self, StartError> {
-        let config = raft_config(&settings)?;
-        Self::start_with(config, settings, log, ledger, peers, clock).await
+        Self::start_within(LogBudget::default(), settings, log, ledger, peers, clock).await
+    }
+
+    /// Like [`Self::start`], with other limits on the size of the log.
+    ///
+    /// # Errors
+    /// See [`Self::start`].
+    pub async fn start_within(
+        budget: LogBudget,
+        settings: NodeSettings,
+        log: L,
+        ledger: S,
+        peers: P,
+        clock: Clock,
+    ) -> Result<Self, StartError> {
+        Self::start_with(raft_config(&settings)?, budget, settings, log, ledger, peers, clock).await
     }
 
     /// Starts the node without a safeguard, which can lose data. Only for the tests that show why
@@ -139,11 +158,12 @@ where
         clock: Clock,
     ) -> Result<Self, StartError> {
         let config = super::raft::config::without(safeguard, raft_config(&settings)?);
-        Self::start_with(config, settings, log, ledger, peers, clock).await
+        Self::start_with(config, LogBudget::default(), settings, log, ledger, peers, clock).await
     }
 
     async fn start_with(
         config: Config,
+        log_budget: LogBudget,
         settings: NodeSettings,
         log: L,
         ledger: S,
@@ -183,12 +203,13 @@ where
         let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
         let proposer = Proposer::start(target, metrics.clone(), read_permits.clone(), settings.entries_in_flight_max);
         let reads = ReadIndexer::new(raft.clone(), links.clone(), metrics.clone(), applied_end, read_permits);
-        let stopped = Arc::new(AtomicBool::new(false));
         let leader_contact = Arc::<LeaderContact<RT>>::default();
         let isolation = Arc::new(IsolationDetector::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
         drop(TypeConfig::<RT>::spawn(links.clone().track_membership::<RT>(raft.server_metrics())));
         let inner = Inner {
             settings,
+            log_budget,
+            catch_ups: heard.catch_ups.clone(),
             raft,
             log,
             ledger,
@@ -203,7 +224,7 @@ where
             isolation,
             changing_members: Arc::default(),
             draining: heard.draining.clone(),
-            stopped,
+            stopped: Arc::default(),
         };
         let node = Self { inner: Arc::new(inner) };
         node.spawn_background_tasks();
@@ -216,6 +237,7 @@ where
         let stopped = || self.inner.stopped.clone();
         drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(compaction::run(self.inner.clone())));
         if !Bug::LeadWithStalledDisk.is_active() {
             let disk_watch = disk_stall::run(raft.clone(), log.clone(), ledger.clone(), metrics.clone(), stopped());
             drop(TypeConfig::<RT>::spawn(disk_watch));

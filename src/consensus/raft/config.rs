@@ -39,8 +39,8 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         // A reverted log means a lost disk: that node must rejoin with a new id.
         allow_log_reversion: Some(false),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_after_entries),
-        max_in_snapshot_log_to_keep: settings.entries_kept_after_snapshot,
-        replication_lag_threshold: settings.entries_kept_after_snapshot.saturating_add(settings.snapshot_after_entries),
+        // The compaction task triggers all purges, and the snapshots that are due earlier.
+        max_in_snapshot_log_to_keep: u64::MAX,
         max_payload_entries: settings.append_entries_max,
         max_append_entries: Some(limits::APPEND_ENTRIES_MERGED_MAX),
         install_snapshot_timeout: millis("snapshot timeout", limits::SNAPSHOT_INSTALL_TIMEOUT)?,

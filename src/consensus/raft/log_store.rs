@@ -23,6 +23,7 @@ use tokio::sync::oneshot;
 
 use super::first_failure::FirstFailure;
 use super::log_tail::{Tail, TailEntry};
+use crate::consensus::compaction::log_sizes::LogSizes;
 use crate::consensus::types::wire;
 use crate::consensus::types::{Entry, LogId, TypeConfig, Vote};
 use crate::limits;
@@ -49,9 +50,11 @@ impl<L: LogStore> RaftLog<L> {
         let state = store.state().await?;
         let last = state.last.as_ref().map(wire::log_id_of);
         let vote = state.vote.map(|vote| wire::vote_from_wire(Some(vote))).transpose();
+        let start = last.map_or(0, |last| last.index + 1);
         let tail = Tail {
             entries: VecDeque::new(),
-            start: last.map_or(0, |last| last.index + 1),
+            start,
+            sizes: LogSizes::starting_at(start),
             bytes: 0,
             entries_max: limits::LOG_TAIL_ENTRIES_MAX,
             appends: 0,
@@ -92,6 +95,27 @@ impl<L: LogStore> RaftLog<L> {
 
     pub(crate) fn next_index(&self) -> u64 {
         self.tail().next_index()
+    }
+
+    pub(crate) fn with_sizes<T>(&self, read: impl FnOnce(&LogSizes) -> T) -> T {
+        read(&self.tail().sizes)
+    }
+
+    /// Estimates the sizes of the entries that were stored before this start, from evenly spaced
+    /// samples. Reading them all would compete with the node's recovery.
+    pub(crate) async fn estimate_stored_sizes(&self) -> Result<(), StorageError> {
+        let (first, mut end) = (self.first_index(), self.with_sizes(LogSizes::known_from));
+        // An odd stride samples both kinds of entry where orders and payments alternate.
+        let stride = end.saturating_sub(first).div_ceil(limits::LOG_SIZE_SAMPLES) | 1;
+        while end > first {
+            let start = end.saturating_sub(stride).max(first);
+            // The entry may have been truncated or purged meanwhile.
+            if let Some(sample) = self.store.read(end - 1..end).await?.first() {
+                self.tail().sizes.prepend(start, sample.bytes.len() as u64);
+            }
+            end = start;
+        }
+        Ok(())
     }
 
     /// The current commit position and last entry. openraft's metrics lag behind these, because it
@@ -333,6 +357,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
                 }
                 let bytes = wire::entry_to_record(&entry);
                 tail.last = Some(entry.log_id);
+                tail.sizes.append(bytes.len() as u64);
                 tail.bytes += bytes.len();
                 records.push(LogRecord { index: entry.log_id.index, bytes: bytes.clone() });
                 tail.entries.push_back(TailEntry { entry, bytes: bytes.len(), append });

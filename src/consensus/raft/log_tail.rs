@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use crate::consensus::compaction::log_sizes::LogSizes;
 use crate::consensus::types::{Entry, LogId, Vote};
 use crate::limits;
 
@@ -12,6 +13,8 @@ pub(super) struct Tail {
     pub(super) start: u64,
     /// Total size of `entries`.
     pub(super) bytes: usize,
+    /// Sizes of all entries, including those that are only on disk.
+    pub(super) sizes: LogSizes,
     /// Synced entries beyond this number are evicted.
     pub(super) entries_max: usize,
     /// Number of appends so far, which is also the sequence number of the next one.
@@ -67,6 +70,7 @@ impl Tail {
                 None => self.start = next,
             }
         }
+        self.sizes.truncate_from(next);
         self.last = after;
         self.truncations += 1;
     }
@@ -77,6 +81,7 @@ impl Tail {
         }
         // A snapshot may be ahead of the log; the log then continues after it.
         self.start = self.start.max(through.index + 1);
+        self.sizes.purge_before(through.index + 1);
         self.purged = Some(through);
         self.last = self.last.max(Some(through));
     }

@@ -5,6 +5,7 @@ pub(super) mod first_failure;
 pub(super) mod log_store;
 mod log_tail;
 pub(super) mod network;
+mod snapshot_retry;
 pub(super) mod state_machine;
 #[cfg(test)]
 mod storage_suite;

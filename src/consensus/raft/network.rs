@@ -24,10 +24,12 @@ use openraft::raft::{
 };
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::WatchReceiverOf;
-use openraft::{AnyError, AsyncRuntime, OptionalSend, StorageError};
+use openraft::{AnyError, AsyncRuntime, LogIdOptionExt as _, OptionalSend, StorageError};
 use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
+use super::snapshot_retry::SnapshotRetry;
+use crate::consensus::compaction::catch_up::CatchUps;
 use crate::consensus::health::cluster_clock::ClusterClock;
 use crate::consensus::health::disk_space::LowDiskState;
 use crate::consensus::health::divergence::DivergenceState;
@@ -37,7 +39,7 @@ use crate::consensus::health::log_reversion::MatchIndexes;
 use crate::consensus::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::consensus::types::codec::WireError;
 use crate::consensus::types::wire;
-use crate::consensus::types::{Member, Snapshot, TypeConfig, Vote};
+use crate::consensus::types::{LogId, Member, Snapshot, TypeConfig, Vote};
 use crate::limits;
 use crate::proto::raft::{self, AppendResponse};
 
@@ -98,7 +100,16 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
     fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P> {
         let (links, heard) = (self.links.clone(), self.heard.clone());
-        Network { target, link: links.get(target, node), links, append_answer_within, failure: self.failure.clone(), heard }
+        Network {
+            target,
+            link: links.get(target, node),
+            links,
+            append_answer_within,
+            failure: self.failure.clone(),
+            heard,
+            logged_snapshot: None,
+            snapshot_retry: SnapshotRetry::default(),
+        }
     }
 }
 
@@ -125,16 +136,20 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
     heard: Arc<PeerHealth<RT>>,
+    /// A snapshot is logged once, however many attempts it takes.
+    logged_snapshot: Option<LogId>,
+    snapshot_retry: SnapshotRetry,
 }
 
-/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact and
-/// divergence.
+/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact, divergence
+/// and catch-ups.
 pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) time: Arc<ClusterClock<RT>>,
     pub(crate) low_disks: Arc<LowDiskState>,
     pub(crate) draining: Arc<DrainState>,
     pub(crate) divergence: Arc<DivergenceState>,
     pub(crate) silence: FollowerSilence<RT>,
+    pub(crate) catch_ups: Arc<CatchUps<RT>>,
     match_indexes: MatchIndexes,
 }
 
@@ -146,6 +161,7 @@ impl<RT: AsyncRuntime> PeerHealth<RT> {
             draining: Arc::default(),
             divergence: Arc::default(),
             silence: FollowerSilence::default(),
+            catch_ups: Arc::new(CatchUps::new()),
             match_indexes: MatchIndexes::default(),
         }
     }
@@ -178,6 +194,35 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
             self.link = current;
         }
         &self.link
+    }
+
+    /// Makes one attempt. After a failure it backs off before it returns, so that openraft picks
+    /// the snapshot for the next attempt afterwards.
+    async fn send_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: Snapshot<<P::Link as PeerLink>::Snapshot>,
+        within: Duration,
+    ) -> Result<raft::SnapshotResponse, StreamingError<TypeConfig<RT>>> {
+        let (to, last, link) = (self.target, snapshot.meta.last_log_id, self.link().clone());
+        if std::mem::replace(&mut self.logged_snapshot, last) != last {
+            tracing::info!(event = "snapshot_sending", to, snapshot = %snapshot.meta, "sending a snapshot");
+        }
+        let sending = link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, within);
+        let error = match self.heard.catch_ups.hold(to, last.next_index(), sending).await {
+            Ok(response) => return Ok(response),
+            Err(error) => error,
+        };
+        let fatal =
+            |error| StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.record(error))));
+        if let Some(backoff) = self.snapshot_retry.after(&error).map_err(fatal)? {
+            tracing::warn!(event = "snapshot_not_sent", to, %error, "failed to send a snapshot: retrying in {backoff:?}");
+            TypeConfig::<RT>::sleep(backoff).await;
+        }
+        Err(match error {
+            SnapshotSendError::Link(error) => rpc_error::<RT>(error).into(),
+            SnapshotSendError::Unread(error) => rpc_error::<RT>(LinkError::NoAnswer(error.to_string())).into(),
+        })
     }
 
     fn handle_vote_response(
@@ -291,20 +336,10 @@ impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> 
             let withheld = LinkError::Unreachable("no snapshot is sent while this node's ledger is in doubt".to_owned());
             return Err(rpc_error::<RT>(withheld).into());
         }
-        tracing::info!(event = "snapshot_sending", to = self.target, snapshot = %snapshot.meta, "sending a snapshot");
-        let link = self.link().clone();
-        let sending = link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, option.hard_ttl());
-        let response = match TypeConfig::<RT>::select2(cancel, sending).await {
+        let response = match TypeConfig::<RT>::select2(cancel, self.send_snapshot(vote, snapshot, option.hard_ttl())).await {
             Select2::First(closed) => return Err(StreamingError::Closed(closed)),
-            Select2::Second(response) => response,
+            Select2::Second(response) => response?,
         };
-        let response = response.map_err(|error| match error {
-            SnapshotSendError::Link(error) => rpc_error::<RT>(error).into(),
-            // A retry would fail the same way every time, so this is fatal.
-            SnapshotSendError::Unread(error) => {
-                StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.record(error))))
-            }
-        })?;
         let vote = wire::vote_from_wire(response.vote).map_err(invalid_message)?;
         Ok(SnapshotResponse::new(vote))
     }

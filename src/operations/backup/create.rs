@@ -9,10 +9,11 @@ use super::catalog::{self, StoredFiles, manifest_key};
 use super::manifest::{Backup, LedgerFile};
 use super::markers::Marker;
 use super::target::{BACKUPS, Target};
-use super::throttle::Throttle;
 use super::{Amount, Observer};
+use crate::limits::{BACKUP_READ_BYTES_MAX, BACKUP_READS_PER_SECOND};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::{BackupHeader, BackupRange};
+use crate::transport::throttle::Throttle;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
@@ -94,7 +95,7 @@ impl<R: AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>> Upload<'_, R> {
         let mut hasher = blake3::Hasher::new();
         let mut offset = 0;
         while offset < file.size_bytes {
-            let length = self.throttle.read_bytes().min(file.size_bytes - offset);
+            let length = self.throttle.step_bytes(BACKUP_READS_PER_SECOND, BACKUP_READ_BYTES_MAX).min(file.size_bytes - offset);
             self.throttle.admit(length).await;
             self.marker.renew_if_due().await?;
             let content = (self.read)(BackupRange { file: file.name.clone(), offset, length }).await?;

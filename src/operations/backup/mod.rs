@@ -21,7 +21,6 @@ pub mod prune;
 mod s3;
 pub mod schedule;
 pub mod target;
-mod throttle;
 pub mod verify;
 
 use super::exit::{Code, Failure};

@@ -15,7 +15,6 @@ use super::catalog::{self, Owner, StoredFiles};
 use super::create::{Options, create};
 use super::location::Location;
 use super::target::Target;
-use super::throttle::Throttle;
 use crate::clock;
 use crate::consensus::Consistency;
 use crate::counters::Counter;
@@ -25,6 +24,7 @@ use crate::limits::{
 use crate::operations::exit::{Code, Failure};
 use crate::transport::admin::backup::BackupSource;
 use crate::transport::errors;
+use crate::transport::throttle::Throttle;
 
 /// Settings and results of the schedule, for the metrics. Times are Unix milliseconds, 0 if unknown.
 #[derive(Debug, Default)]

@@ -8,6 +8,8 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bytesize::{GIB, MIB, TIB};
+
 use super::layers::{FromValue, Values};
 use super::profile::{PROFILES, Profile};
 use super::security::{ROLES, Roles, TLS_MODES};
@@ -63,6 +65,10 @@ const fn millis(default: u64, min: u64, max: u64) -> Kind {
     Kind::Duration { default: Duration::from_millis(default), min: Duration::from_millis(min), max: Duration::from_millis(max) }
 }
 
+const fn bytes(default: u64, min: u64, max: u64) -> Kind {
+    Kind::Size { default: Size::of(default), min: Size::of(min), max: Size::of(max) }
+}
+
 /// Milliseconds.
 const MINUTE_MS: u64 = 60_000;
 
@@ -93,7 +99,12 @@ sections! {
         /// exits.
         /// If wrong: if too small, the node exits while orders are still unpaid. If larger than the
         /// disk, no order is ever accepted.
-        disk_floor: Size = Kind::Size { default: Size::of(limits::DISK_FLOOR_BYTES_DEFAULT), max: Size::of(limits::DISK_FLOOR_BYTES_MAX) };
+        disk_floor: Size = bytes(limits::DISK_FLOOR_BYTES_DEFAULT, 0, limits::DISK_FLOOR_BYTES_MAX);
+        /// Memory for the stores' caches and write buffers together. The process needs more than
+        /// this, for requests in flight.
+        /// If wrong: if too small, a large ledger is read from disk more often, and throughput
+        /// falls. If too large, the node is killed for lack of memory.
+        storage_memory: Size = bytes(256 * MIB, 32 * MIB, 64 * GIB);
         /// Time limit for a graceful shutdown: transferring leadership, completing in-flight
         /// requests and flushing the stores.
         /// If wrong: if too short, in-flight requests end with an unknown outcome. If longer than
@@ -177,10 +188,13 @@ sections! {
         /// If wrong: if too close to the lower bound, votes are split. If too long, orders stall
         /// for that long when a leader dies.
         election_timeout_max: Duration = millis(150, 5, 2 * MINUTE_MS);
-        /// Number of applied entries between two snapshots.
+        /// Most applied entries between two snapshots. Nodes take theirs earlier, in turns.
         /// If wrong: with too few, writes wait for frequent flushes. With too many, the log fills
         /// the disk.
         snapshot_after_entries: u64 = Kind::Integer { default: Some(500_000), min: 100, max: 1_000_000_000 };
+        /// Most log between two snapshots, by size. An order and its payment take about 120 bytes.
+        /// If wrong: if too small, snapshots are frequent. If too large, the log fills the disk.
+        snapshot_after_log: Size = bytes(limits::LOG_BYTES_DEFAULT, MIB, TIB);
         /// Maximum number of entries in one AppendEntries message.
         /// If wrong: with too few, a lagging follower catches up slowly, or never.
         append_entries_max: u64 = Kind::Integer { default: Some(256), min: 1, max: 10_000 };
@@ -189,11 +203,24 @@ sections! {
         /// If wrong: with too few, writes wait for distant peers. With too many, batches are small
         /// and throughput falls.
         entries_in_flight_max: u64 = Kind::Integer { default: Some(2), min: 1, max: 1_000 };
-        /// Number of log entries kept behind a snapshot. A node that has missed fewer catches up
-        /// without a snapshot.
+        /// Most log entries kept behind a snapshot. A node that has missed less than this and
+        /// `log_kept_after_snapshot` catches up without a snapshot.
         /// If wrong: with too few, every restart sends the whole ledger over the network. With too
         /// many, the log fills the disk.
         entries_kept_after_snapshot: u64 = Kind::Integer { default: Some(500_000), min: 0, max: 1_000_000_000 };
+        /// Most log kept behind a snapshot, by size. The default holds 2.2 million paid orders.
+        /// If wrong: if too small, a restart under load sends the whole ledger over the network. If
+        /// too large, the log fills the disk.
+        log_kept_after_snapshot: Size = bytes(limits::LOG_BYTES_DEFAULT, 0, TIB);
+        /// Most log that the leader keeps behind its snapshot for a node that is receiving an
+        /// earlier one, or catching up after it.
+        /// If wrong: if less than is written during a transfer, the node needs another snapshot. If
+        /// too large, a slow transfer takes the leader's disk down to `node.disk_floor`.
+        log_kept_for_catch_up: Size = bytes(limits::CATCH_UP_LOG_BYTES_DEFAULT, 0, TIB);
+        /// Most data of a snapshot to send to one node per second.
+        /// If wrong: if too high, a transfer slows down the leader's writes. If too low, the
+        /// cluster runs with one node fewer for longer.
+        snapshot_max_rate: Size = bytes(limits::SNAPSHOT_RATE_DEFAULT, limits::SNAPSHOT_RATE_MIN, TIB);
     }
 
     /// Serial codes printed on stamps.
@@ -273,7 +300,7 @@ sections! {
         archive_interval: Duration = millis(10_000, 0, 60 * MINUTE_MS);
         /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
         /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
-        max_rate: Size = Kind::Size { default: Size::of(limits::BACKUP_RATE_DEFAULT), max: Size::of(limits::BACKUP_RATE_MAX) };
+        max_rate: Size = bytes(limits::BACKUP_RATE_DEFAULT, 0, limits::BACKUP_RATE_MAX);
     }
 
     /// Network access to this node.

@@ -127,6 +127,7 @@ fn typed_value_means_the_same_in_a_file_a_flag_and_a_variable() {
     let table = [
         ("node.disk_floor", "1GB", "\"1GB\""),
         ("node.disk_floor", " 1.5 gib ", "\"1536MiB\""),
+        ("node.storage_memory", "32 mib", "\"32MiB\""),
         ("node.shutdown_timeout", "1.5 S", "\"1s 500ms\""),
         ("log.level", "DEBUG\r", "\"debug\""),
         ("log.level", "Warning", "\"warn\""),
@@ -185,6 +186,10 @@ fn invalid_value_error_names_key_and_limit() {
         (
             "raft.snapshot_after_entries=1",
             "raft.snapshot_after_entries in flag --set: must be a number, 100 to 1000000000, but is 1",
+        ),
+        (
+            "node.storage_memory=31MiB",
+            "node.storage_memory in flag --set: must be a size with a unit (such as 500MB or 1.5GiB), 32MiB to 64GiB, but is \"31MiB\"",
         ),
         (
             "node.disk_floor=1024",

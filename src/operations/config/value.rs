@@ -25,6 +25,7 @@ pub(super) enum Kind {
     },
     Size {
         default: Size,
+        min: Size,
         max: Size,
     },
     /// 1 to `chars_max` of a-z 0-9 -; the default alone may be empty.
@@ -170,7 +171,7 @@ impl Kind {
         let is_within = match (self, &value) {
             (Self::Integer { min, max, .. }, Value::Integer(got)) => (min..=max).contains(&got),
             (Self::Duration { min, max, .. }, Value::Duration(got)) => (min..=max).contains(&got),
-            (Self::Size { max, .. }, Value::Size(got)) => got <= max,
+            (Self::Size { min, max, .. }, Value::Size(got)) => (min..=max).contains(&got),
             (Self::Choice { among, .. }, Value::Text(got)) => among.contains(&got.as_str()),
             (Self::Name { default, chars_max }, Value::Text(got)) => {
                 (!got.is_empty() || default.is_empty())
@@ -205,7 +206,7 @@ impl Kind {
             Self::Duration { min, max, .. } => {
                 format!("a duration with a unit, {} to {}", humantime::format_duration(*min), humantime::format_duration(*max))
             }
-            Self::Size { max, .. } => format!("a size with a unit (such as 500MB or 1.5GiB), 0B to {max}"),
+            Self::Size { min, max, .. } => format!("a size with a unit (such as 500MB or 1.5GiB), {min} to {max}"),
             Self::Name { chars_max, .. } => format!("1 to {chars_max} of a-z 0-9 -"),
             Self::Flag { .. } => "true or false".to_owned(),
             Self::Listen { .. } => "an address, ip:port".to_owned(),

@@ -19,6 +19,7 @@ mod observe;
 mod ports;
 mod protection;
 mod reload;
+mod scrub;
 pub mod stop;
 mod supervisor;
 
@@ -42,7 +43,7 @@ use super::serial_key;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use crate::clock;
-use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
+use crate::consensus::{LogBudget, Node, NodeSettings, NodeStatus, TransferError};
 use crate::domain::invariants::contradictions;
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{KeyCheck, LedgerView as _};
@@ -210,7 +211,9 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
     let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
-    let node = Node::start(settings(config, node_id), log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
+    let peers = peers.with_snapshot_rate(config.raft.snapshot_max_rate.bytes());
+    let (budget, settings) = (log_budget(config), settings(config, node_id));
+    let node = Node::start_within(budget, settings, log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
     let node = node.map_err(|error| fatal::of_start(&error))?;
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
@@ -256,6 +259,14 @@ fn settings(config: &Config, node_id: u64) -> NodeSettings {
         append_entries_max: raft.append_entries_max,
         // The schema's maximum fits in any `usize`.
         entries_in_flight_max: usize::try_from(raft.entries_in_flight_max).unwrap_or(usize::MAX),
+    }
+}
+
+fn log_budget(config: &Config) -> LogBudget {
+    LogBudget {
+        snapshot_after_bytes: config.raft.snapshot_after_log.bytes(),
+        kept_bytes: config.raft.log_kept_after_snapshot.bytes(),
+        catch_up_bytes: config.raft.log_kept_for_catch_up.bytes(),
     }
 }
 

@@ -165,6 +165,8 @@ fn start_watchers(
     tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
     tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
     tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
+    let scrubber = running.node.ledger().scrubber();
+    tokio::spawn(super::scrub::run(scrubber, running.on_storage_error(), wait_for(close_outer.subscribe())));
     super::addresses::start(config, running, wait_for(close_outer.subscribe()));
     tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
 }

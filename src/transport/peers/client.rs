@@ -29,14 +29,13 @@ use super::fault::{self, Cause, Fault};
 use super::identity::Cluster;
 use super::metrics::{PeerCalls, PeerMetrics};
 use super::probe::PeerProbe;
+use super::snapshot::SnapshotSender;
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
-use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse,
-    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotHeader,
-    SnapshotRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
-    append_response,
+    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
@@ -55,6 +54,7 @@ pub struct GrpcPeers {
     figures: Arc<PeerMetrics>,
     /// Scales the connections' timeouts.
     heartbeat: Duration,
+    snapshot_bytes_per_second: u64,
 }
 
 /// Addresses at which this node calls peers instead of the addresses in the log.
@@ -73,7 +73,13 @@ impl DialOverrides {
 impl GrpcPeers {
     #[must_use]
     pub fn new(identity: ClusterIdentity, dial: DialOverrides) -> Self {
-        Self { identity, dial, figures: Arc::default(), heartbeat: Duration::ZERO }
+        Self { identity, dial, figures: Arc::default(), heartbeat: Duration::ZERO, snapshot_bytes_per_second: 0 }
+    }
+
+    /// Limits the rate of each snapshot transfer.
+    #[must_use]
+    pub fn with_snapshot_rate(self, bytes_per_second: u64) -> Self {
+        Self { snapshot_bytes_per_second: bytes_per_second, ..self }
     }
 
     /// Scales the connections' timeouts to this heartbeat interval.
@@ -99,7 +105,7 @@ impl Peers for GrpcPeers {
 
     fn link(&self, node_id: u64, peer_address: &str) -> GrpcPeerLink {
         let link = GrpcPeerLink::scaled(&self.identity, node_id, self.dial.address(node_id, peer_address), self.heartbeat);
-        GrpcPeerLink { calls: self.figures.of(node_id), ..link }
+        GrpcPeerLink { calls: self.figures.of(node_id), snapshot_bytes_per_second: self.snapshot_bytes_per_second, ..link }
     }
 
     fn moved_to(&self, node_id: u64) -> Option<String> {
@@ -116,6 +122,8 @@ pub struct GrpcPeerLink {
     urgent: Arc<Connection>,
     bulk: Arc<Connection>,
     calls: Arc<PeerCalls>,
+    /// 0 means no limit.
+    snapshot_bytes_per_second: u64,
 }
 
 impl GrpcPeerLink {
@@ -134,7 +142,7 @@ impl GrpcPeerLink {
             ))
         };
         let (urgent, bulk) = (connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT))), connection(None));
-        Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
+        Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default(), snapshot_bytes_per_second: 0 }
     }
 
     /// Makes the next calls resolve the address again.
@@ -188,7 +196,7 @@ impl GrpcPeerLink {
         Ok(response.map_err(|_| Status::deadline_exceeded(format!("no response within {within:?}")))??.into_inner())
     }
 
-    fn request_with_identity<T>(&self, message: T) -> Request<T> {
+    pub(super) fn request_with_identity<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         self.identity.write_metadata(request.metadata_mut(), self.node_id);
         request
@@ -215,7 +223,7 @@ impl GrpcPeerLink {
     }
 
     /// Converts the status of a failed call, and applies any ban of this node that it carries.
-    fn on_failure(&self, status: &Status) -> LinkError {
+    pub(super) fn on_failure(&self, status: &Status) -> LinkError {
         self.identity.ban_if_rejected(status);
         self.reconnect_if_misdirected(status);
         link_error(status)
@@ -317,25 +325,12 @@ impl PeerLink for GrpcPeerLink {
         snapshot: RocksSnapshot,
         within: Duration,
     ) -> Result<SnapshotResponse, SnapshotSendError> {
-        let mut client = self.bulk.client().map_err(LinkError::Unreachable)?;
-        let header = SnapshotHeader { vote: Some(vote), manifest: Some(snapshot.manifest().clone()) };
-        // A read error ends the stream early. The receiver sees that files are missing and rejects
-        // it.
-        let unread = Arc::new(Mutex::new(None));
-        let found = unread.clone();
-        let chunks = snapshot.chunks().scan((), move |(), chunk| {
-            let chunk = chunk.map_err(|error| *found.lock() = Some(error)).ok();
-            std::future::ready(chunk.map(|chunk| SnapshotRequest { part: Some(Part::Chunk(chunk)) }))
-        });
-        let parts = stream::iter([SnapshotRequest { part: Some(Part::Header(header)) }]).chain(chunks);
-        let sent = tokio::time::timeout(within, client.install_snapshot(self.request_with_identity(parts))).await;
-        if let Some(error) = unread.lock().take() {
-            return Err(error.into());
-        }
-        Ok(self.calls.count(match sent {
-            Ok(Ok(response)) => Ok(response.into_inner()),
-            Ok(Err(status)) => Err(self.on_failure(&status)),
-            Err(_) => Err(LinkError::NoAnswer(format!("timed out after {within:?}"))),
+        let client = self.bulk.client().map_err(LinkError::Unreachable)?;
+        let sender = SnapshotSender { link: self, client, vote, snapshot, bytes_per_second: self.snapshot_bytes_per_second };
+        Ok(self.calls.count(match sender.send(within).await {
+            Ok(response) => Ok(response),
+            Err(SnapshotSendError::Link(error)) => Err(error),
+            Err(unread) => return Err(unread),
         })?)
     }
 

@@ -59,6 +59,7 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
             ("Vote", Nodes),
             ("PreVote", Nodes),
             ("InstallSnapshot", Nodes),
+            ("TransferSnapshot", Nodes),
             ("TransferLeader", Nodes),
             ("Propose", Nodes),
             ("ReadIndex", Nodes),

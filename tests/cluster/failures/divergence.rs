@@ -10,7 +10,7 @@ use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{Cluster, until};
 
 /// Moves an order to another account, in the ledger of a stopped node.
-fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
+pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
     let ledger = cluster.data_dir(node).join("ledger");
     let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();

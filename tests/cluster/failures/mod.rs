@@ -1,5 +1,6 @@
-//! Tests of corruption, divergence, full or wrong disks, and wrong clocks.
+//! Tests of catch-up by snapshot, corruption, divergence, full or wrong disks, and wrong clocks.
 
+mod catch_up;
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;
 mod corruption;

@@ -5,13 +5,14 @@
 //! snapshots/<index>-<term>/  complete; `stampede-manifest` is written last
 //! snapshots/building-<n>/    a checkpoint that is being hashed and synced
 //! snapshots/incoming-<n>/    received from a peer, not yet installed
+//! snapshots/incoming-tables/ tables of unfinished transfers (`resume`)
 //! snapshots/removing-<n>/    being deleted, possibly incomplete
 //! ```
-//! - **Build:** take a checkpoint, hash and sync every file, write the manifest, sync the
-//!   directory, rename it into place, and sync the parent.
-//! - **Install:** verify every file against the manifest, build the ledger's next generation from
-//!   the files, recompute the state digest and compare it with the manifest's, switch generations
-//!   (see `ledger/mod.rs`), and rename `incoming-` into place.
+//! - **Build:** take a checkpoint, hash and sync the files that the previous snapshot lacks, write
+//!   the manifest, sync the directory, rename it into place, and sync the parent.
+//! - **Install:** verify the files and the state digest (`verify`), build the ledger's next
+//!   generation from the files, switch generations (see `ledger/mod.rs`), and rename `incoming-`
+//!   into place.
 //! - **Remove:** rename to `removing-`, then delete, so that a directory with a final name is
 //!   always complete.
 //!
@@ -24,9 +25,14 @@
 //! take mTLS.
 
 pub mod backup;
-mod transfer;
+mod receive;
+mod resume;
+mod scrub;
+mod send;
+mod verify;
 
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -34,8 +40,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 
-pub use transfer::SnapshotReceiver;
+pub use receive::SnapshotReceiver;
+pub use scrub::Scrubber;
 
+use self::resume::{RECEIVED_TABLES, ReceivedTables};
 use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
@@ -63,6 +71,8 @@ struct Shared {
     meta: LedgerMeta,
     /// The directory is deleted when the last clone is dropped.
     retired: AtomicBool,
+    /// Its files were compared with the manifest.
+    files_verified: AtomicBool,
     /// Its records were verified against its digest. Locked during the verification.
     digest_verified: Mutex<bool>,
 }
@@ -104,6 +114,7 @@ impl RocksSnapshot {
             manifest,
             meta,
             retired: AtomicBool::new(retired),
+            files_verified: AtomicBool::new(false),
             digest_verified: Mutex::new(false),
         };
         Ok(Self { shared: Arc::new(shared) })
@@ -135,20 +146,28 @@ impl RocksSnapshot {
         self.shared.retired.store(true, Ordering::Relaxed);
     }
 
-    /// Verifies every file and builds a separate database directory at `target`. Table files are
-    /// immutable, so they are hard-linked. The other files are copied.
+    fn file(&self, name: &str) -> Option<&SnapshotFile> {
+        let files = &self.manifest().files;
+        files.binary_search_by(|file| file.name.as_str().cmp(name)).ok().map(|at| &files[at])
+    }
+
+    /// Returns the manifest's entry if `path` is a hard link to this snapshot's table `name`. A
+    /// name may recur in another generation, but an inode cannot while this snapshot links to it.
+    fn linked_table(&self, name: &str, path: &Path) -> Option<SnapshotFile> {
+        let table = self.file(name).filter(|file| is_table(file))?;
+        let (ours, theirs) = (fs::metadata(self.dir().join(name)).ok()?, fs::metadata(path).ok()?);
+        ((ours.dev(), ours.ino()) == (theirs.dev(), theirs.ino())).then(|| table.clone())
+    }
+
+    /// Builds a separate database directory at `target`, after [`Self::verify`]. Tables are
+    /// hard-linked, and the other files are copied.
     pub(crate) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
+        self.verify()?;
         let dir = self.dir();
         create_dir(target)?;
         for file in &self.manifest().files {
             let (from, to) = (dir.join(&file.name), target.join(&file.name));
-            if hash_file(&from, &file.name)? != *file {
-                return Err(corrupt(
-                    &format!("snapshot {}", self.name()),
-                    format_args!("{} differs from the manifest", file.name),
-                ));
-            }
-            if file.name.ends_with(".sst") {
+            if is_table(file) {
                 fs::hard_link(&from, &to).map_err(io("link a snapshot's file"))?;
             } else {
                 fs::copy(&from, &to).map_err(io("copy a snapshot's file"))?;
@@ -162,6 +181,11 @@ impl RocksSnapshot {
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     // Each critical section leaves the value consistent.
     mutex.lock()
+}
+
+/// Tables are immutable, so snapshots and generations can share them.
+fn is_table(file: &SnapshotFile) -> bool {
+    file.name.ends_with(".sst")
 }
 
 fn name_of(meta: &LedgerMeta) -> String {
@@ -187,6 +211,7 @@ pub(crate) struct Snapshots {
     next: AtomicU64,
     /// Serialises builds, because two builds at the same position would need the same name.
     finishing: Mutex<()>,
+    received: Arc<ReceivedTables>,
 }
 
 impl Snapshots {
@@ -194,7 +219,7 @@ impl Snapshots {
     pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
         create_dir(dir)?;
         let mut kept = Vec::new();
-        for name in list_dir(dir)? {
+        for name in list_dir(dir)?.into_iter().filter(|name| name != RECEIVED_TABLES) {
             let path = dir.join(&name);
             if [BUILDING, INCOMING, REMOVING].iter().any(|prefix| name.starts_with(prefix)) {
                 remove_dir(&path)?;
@@ -210,8 +235,13 @@ impl Snapshots {
             }
             kept.push(snapshot);
         }
-        let snapshots =
-            Self { dir: dir.to_owned(), kept: Mutex::default(), next: AtomicU64::new(0), finishing: Mutex::new(()) };
+        let snapshots = Self {
+            dir: dir.to_owned(),
+            kept: Mutex::default(),
+            next: AtomicU64::new(0),
+            finishing: Mutex::new(()),
+            received: Arc::new(ReceivedTables::new(dir)),
+        };
         snapshots.retain_newest(kept);
         Ok(snapshots)
     }
@@ -236,9 +266,13 @@ impl Snapshots {
             remove_dir(building)?;
             return Ok(same);
         }
-        let mut files = Vec::new();
+        let (mut files, previous) = (Vec::new(), self.newest());
         for name in list_dir(building)? {
             let path = building.join(&name);
+            if let Some(unchanged) = previous.as_ref().and_then(|previous| previous.linked_table(&name, &path)) {
+                files.push(unchanged);
+                continue;
+            }
             files.push(hash_file(&path, &name)?);
             File::open(&path).and_then(|file| file.sync_all()).map_err(io("sync a snapshot's file"))?;
         }
@@ -257,13 +291,9 @@ impl Snapshots {
         Ok(snapshot)
     }
 
-    pub(crate) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
-        validate_manifest(&manifest)?;
-        SnapshotReceiver::create(self.temporary_path(INCOMING), manifest)
-    }
-
     /// Renames an installed snapshot into place and retains it.
     pub(crate) fn adopt(&self, snapshot: &RocksSnapshot) -> Result<(), StorageError> {
+        self.received.clear();
         if self.find(&snapshot.name()).is_some() {
             return Ok(());
         }

@@ -4,28 +4,27 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::limits::{BACKUP_READ_BYTES_MAX, BACKUP_READS_PER_SECOND};
-
-pub(super) struct Throttle {
+pub(crate) struct Throttle {
     /// 0 means no limit.
     bytes_per_second: u64,
     next: Instant,
 }
 
 impl Throttle {
-    pub(super) fn new(bytes_per_second: u64) -> Self {
+    pub(crate) fn new(bytes_per_second: u64) -> Self {
         Self { bytes_per_second, next: Instant::now() }
     }
 
-    pub(super) fn read_bytes(&self) -> u64 {
+    /// The size of each of `per_second` transfers that use up the rate, at most `bytes_max`.
+    pub(crate) fn step_bytes(&self, per_second: u64, bytes_max: u64) -> u64 {
         match self.bytes_per_second {
-            0 => BACKUP_READ_BYTES_MAX,
-            rate => (rate / BACKUP_READS_PER_SECOND).clamp(1, BACKUP_READ_BYTES_MAX),
+            0 => bytes_max,
+            rate => (rate / per_second).clamp(1, bytes_max),
         }
     }
 
     /// Waits until `bytes` may be transferred.
-    pub(super) async fn admit(&mut self, bytes: u64) {
+    pub(crate) async fn admit(&mut self, bytes: u64) {
         let now = Instant::now();
         let start = self.reserve(bytes, now);
         if start > now {
@@ -59,6 +58,6 @@ mod tests {
         let mut throttle = Throttle::new(0);
         let begun = throttle.next;
         assert_eq!([u64::MAX, 1].map(|bytes| throttle.reserve(bytes, begun)), [begun; 2]);
-        assert_eq!((throttle.read_bytes(), Throttle::new(1).read_bytes()), (BACKUP_READ_BYTES_MAX, 1));
+        assert_eq!((throttle.step_bytes(10, 500), Throttle::new(1).step_bytes(10, 500)), (500, 1));
     }
 }

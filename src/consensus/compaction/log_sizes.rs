@@ -1,0 +1,122 @@
+//! Sparse index from log positions to byte offsets, interpolated between its marks.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use crate::limits;
+
+/// The offset at which an entry starts. Only differences between offsets have a meaning.
+#[derive(Clone, Copy)]
+struct Mark {
+    index: u64,
+    offset: u64,
+}
+
+/// Entries outside the known range count as empty.
+pub(crate) struct LogSizes {
+    /// Ascending, and all before `end`.
+    marks: VecDeque<Mark>,
+    end: Mark,
+}
+
+impl LogSizes {
+    pub(crate) fn starting_at(index: u64) -> Self {
+        // The offset leaves room for `prepend`.
+        Self { marks: VecDeque::new(), end: Mark { index, offset: u64::MAX / 2 } }
+    }
+
+    fn mark(&self, at: usize) -> Mark {
+        self.marks.get(at).copied().unwrap_or(self.end)
+    }
+
+    /// The first entry whose size is known.
+    pub(crate) fn known_from(&self) -> u64 {
+        self.mark(0).index
+    }
+
+    /// Extends the known range back to `index`, with entries of `entry_bytes` each.
+    pub(crate) fn prepend(&mut self, index: u64, entry_bytes: u64) {
+        let first = self.mark(0);
+        if index < first.index {
+            self.marks.push_front(Mark { index, offset: first.offset - (first.index - index) * entry_bytes });
+        }
+    }
+
+    pub(crate) fn append(&mut self, entry_bytes: u64) {
+        if self.marks.back().is_none_or(|last| self.end.offset + entry_bytes - last.offset > limits::LOG_SIZE_MARK_BYTES) {
+            self.marks.push_back(self.end);
+        }
+        self.end = Mark { index: self.end.index + 1, offset: self.end.offset + entry_bytes };
+    }
+
+    pub(crate) fn truncate_from(&mut self, index: u64) {
+        self.end = Mark { index, offset: self.offset(index) };
+        self.marks.truncate(self.marks.partition_point(|mark| mark.index < index));
+    }
+
+    pub(crate) fn purge_before(&mut self, index: u64) {
+        while !self.marks.is_empty() && self.mark(1).index <= index {
+            self.marks.pop_front();
+        }
+        self.end.index = self.end.index.max(index);
+    }
+
+    pub(crate) fn bytes(&self, entries: Range<u64>) -> u64 {
+        self.offset(entries.end).saturating_sub(self.offset(entries.start))
+    }
+
+    /// The index from which the entries before `end` take `bytes`, or 0 if all of them take less.
+    pub(crate) fn index_before(&self, end: u64, bytes: u64) -> u64 {
+        if bytes == 0 {
+            return end;
+        }
+        self.interpolate(self.offset(end).saturating_sub(bytes), |mark| (mark.offset, mark.index)).unwrap_or(0)
+    }
+
+    fn offset(&self, index: u64) -> u64 {
+        self.interpolate(index, |mark| (mark.index, mark.offset)).unwrap_or(self.mark(0).offset)
+    }
+
+    /// Returns y at `x` on the line through the marks, or `None` before the first mark.
+    fn interpolate(&self, x: u64, point: fn(Mark) -> (u64, u64)) -> Option<u64> {
+        let after = self.marks.partition_point(|mark| point(*mark).0 <= x);
+        let ((x0, y0), (x1, y1)) = (point(self.mark(after.checked_sub(1)?)), point(self.mark(after)));
+        Some(if x >= x1 { y1 } else { y0 + (x - x0).saturating_mul(y1 - y0) / (x1 - x0) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Entries 100 to 1,099 have 100 bytes, and the ten after them 100,000.
+    fn mixed() -> LogSizes {
+        let mut sizes = LogSizes::starting_at(100);
+        [100; 1_000].into_iter().chain([100_000; 10]).for_each(|bytes| sizes.append(bytes));
+        sizes
+    }
+
+    #[test]
+    fn converts_between_entries_and_bytes() {
+        let sizes = mixed();
+        assert_eq!([0..u64::MAX, 200..900, 1_099..1_101].map(|range| sizes.bytes(range)), [1_100_000, 70_000, 100_100]);
+        assert_eq!([0, 1, 1_000_500, 2_000_000].map(|bytes| sizes.index_before(1_110, bytes)), [1_110, 1_109, 1_095, 0]);
+    }
+
+    #[test]
+    fn follows_truncations_and_purges_beyond_the_known_range() {
+        let mut sizes = mixed();
+        sizes.purge_before(900);
+        sizes.truncate_from(1_000);
+        assert_eq!(sizes.bytes(900..u64::MAX), 10_000);
+        sizes.purge_before(5_000);
+        sizes.append(7);
+        assert_eq!((sizes.known_from(), sizes.bytes(0..u64::MAX)), (5_000, 7));
+
+        let mut sizes = mixed();
+        sizes.truncate_from(50);
+        sizes.prepend(60, 1_000);
+        sizes.prepend(40, 3);
+        assert_eq!((sizes.known_from(), sizes.bytes(0..u64::MAX)), (40, 30));
+    }
+}

@@ -1,0 +1,202 @@
+//! Receiving side of a snapshot transfer. Each file is hashed as it arrives, and then synced.
+//!
+//! An error here concerns only the transfer: the call is rejected, and the node carries on.
+
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::io::Write;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use bytesize::ByteSize;
+
+use super::resume::ReceivedTables;
+use super::{INCOMING, RocksSnapshot, Snapshots, is_table, validate_manifest};
+use crate::limits;
+use crate::proto::storage::{SnapshotFile, SnapshotManifest};
+use crate::storage::codec::corrupt;
+use crate::storage::files::{create_dir, io, sync_dir};
+use crate::storage::{DiskStats, RocksLedger, StorageError, crash_point};
+
+impl RocksLedger {
+    /// Like [`Self::receive_snapshot`], but expects only [`SnapshotReceiver::missing_files`], and
+    /// keeps each complete table for the next attempt.
+    ///
+    /// # Errors
+    /// The manifest is invalid, the disk lacks space, or the directory cannot be written.
+    pub async fn resume_snapshot(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+        let snapshots = Arc::clone(&self.shared.snapshots);
+        tokio::task::spawn_blocking(move || snapshots.resume(manifest)).await.map_err(io("receive a snapshot"))?
+    }
+
+    /// Runs [`RocksSnapshot::verify`] on a received snapshot. If it is corrupt, the next attempt
+    /// reuses nothing of it.
+    ///
+    /// # Errors
+    /// The snapshot differs from its manifest, or cannot be read.
+    pub async fn verify_received(&self, snapshot: RocksSnapshot) -> Result<(), StorageError> {
+        let received = Arc::clone(&self.shared.snapshots.received);
+        let verify = move || {
+            let verified = snapshot.verify();
+            if matches!(verified, Err(StorageError::Corrupt { .. })) {
+                received.clear();
+            }
+            verified
+        };
+        tokio::task::spawn_blocking(verify).await.map_err(io("verify a snapshot"))?
+    }
+}
+
+impl Snapshots {
+    pub(crate) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+        let snapshot = self.create_incoming(manifest)?;
+        let missing = snapshot.manifest().files.clone().into();
+        SnapshotReceiver::start(Transfer { snapshot, missing, open: None, received: None })
+    }
+
+    fn resume(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+        let snapshot = self.create_incoming(manifest)?;
+        let missing = self.received.link_into(&snapshot, self.newest().as_ref())?.into();
+        SnapshotReceiver::start(Transfer { snapshot, missing, open: None, received: Some(Arc::clone(&self.received)) })
+    }
+
+    fn create_incoming(&self, manifest: SnapshotManifest) -> Result<RocksSnapshot, StorageError> {
+        validate_manifest(&manifest)?;
+        // It starts out retired: the last handle deletes the directory unless an install adopts it.
+        let snapshot = RocksSnapshot::new(self.temporary_path(INCOMING), manifest, true)?;
+        create_dir(&snapshot.dir())?;
+        Ok(snapshot)
+    }
+}
+
+/// An incoming snapshot. Dropping it before [`Self::finish`] removes its directory.
+pub struct SnapshotReceiver {
+    /// `None` while a blocking thread uses it, and permanently after an error.
+    receiving: Option<Transfer>,
+}
+
+impl SnapshotReceiver {
+    fn start(mut transfer: Transfer) -> Result<Self, StorageError> {
+        transfer.check_space()?;
+        transfer.create_empty_files()?;
+        Ok(Self { receiving: Some(transfer) })
+    }
+
+    /// The files that are still expected, in manifest order.
+    pub fn missing_files(&self) -> impl Iterator<Item = &SnapshotFile> {
+        self.receiving.iter().flat_map(|transfer| &transfer.missing)
+    }
+
+    /// Writes the next chunk.
+    ///
+    /// # Errors
+    /// The chunk does not match the manifest or cannot be written. The transfer has then failed.
+    pub async fn write(&mut self, chunk: Bytes) -> Result<(), StorageError> {
+        let mut receiving = self.take()?;
+        let written = tokio::task::spawn_blocking(move || receiving.write(&chunk).map(|()| receiving));
+        self.receiving = Some(written.await.map_err(io("receive a snapshot"))??);
+        Ok(())
+    }
+
+    /// Completes the transfer. On success every file in the manifest is verified and synced.
+    ///
+    /// # Errors
+    /// A file is missing or incomplete.
+    pub async fn finish(mut self) -> Result<RocksSnapshot, StorageError> {
+        let receiving = self.take()?;
+        tokio::task::spawn_blocking(move || receiving.finish()).await.map_err(io("receive a snapshot"))?
+    }
+
+    fn take(&mut self) -> Result<Transfer, StorageError> {
+        self.receiving.take().ok_or_else(|| corrupt("received snapshot", "the transfer has already failed"))
+    }
+}
+
+struct Transfer {
+    snapshot: RocksSnapshot,
+    /// The next byte belongs to the first of these.
+    missing: VecDeque<SnapshotFile>,
+    open: Option<IncomingFile>,
+    /// `None` if the sender cannot resume.
+    received: Option<Arc<ReceivedTables>>,
+}
+
+struct IncomingFile {
+    file: File,
+    hasher: blake3::Hasher,
+}
+
+impl Transfer {
+    fn current(&self) -> Option<&SnapshotFile> {
+        self.missing.front()
+    }
+
+    /// Refuses a snapshot that would fill the disk, which also holds the log.
+    fn check_space(&self) -> Result<(), StorageError> {
+        let missing = self.missing.iter().map(|file| file.size_bytes).fold(0, u64::saturating_add);
+        let needed = ByteSize(missing.saturating_add(missing / limits::SNAPSHOT_HEADROOM_DIVISOR));
+        let free = ByteSize(DiskStats::of(&self.snapshot.dir())?.free_bytes);
+        if free < needed {
+            let cause = format!("it needs {needed} of disk space, but {free} is free: enlarge the disk or free some space");
+            return Err(io("receive a snapshot")(cause));
+        }
+        Ok(())
+    }
+
+    fn write(&mut self, chunk: &[u8]) -> Result<(), StorageError> {
+        let Some(expected) = self.current().cloned() else {
+            return Err(corrupt("received snapshot", "it has more bytes than its manifest lists"));
+        };
+        let mut incoming = match self.open.take() {
+            Some(incoming) => incoming,
+            None => self.create(&expected.name)?,
+        };
+        incoming.file.write_all(chunk).map_err(io("write a snapshot's file"))?;
+        incoming.hasher.update(chunk);
+        if incoming.hasher.count() < expected.size_bytes {
+            self.open = Some(incoming);
+            return Ok(());
+        }
+        // A chunk that spans into the next file makes this one too long, which fails the check.
+        verify_and_sync(&incoming, &expected)?;
+        if let Some(received) = self.received.as_ref().filter(|_| is_table(&expected)) {
+            received.keep(&expected, &self.snapshot.dir())?;
+        }
+        self.missing.pop_front();
+        self.create_empty_files()
+    }
+
+    fn create(&self, name: &str) -> Result<IncomingFile, StorageError> {
+        let file = fs::OpenOptions::new().write(true).create_new(true).open(self.snapshot.dir().join(name));
+        Ok(IncomingFile { file: file.map_err(io("create a snapshot's file"))?, hasher: blake3::Hasher::new() })
+    }
+
+    /// Creates any empty files that come next, because they have no chunks.
+    fn create_empty_files(&mut self) -> Result<(), StorageError> {
+        while let Some(empty) = self.current().filter(|file| file.size_bytes == 0).cloned() {
+            verify_and_sync(&self.create(&empty.name)?, &empty)?;
+            self.missing.pop_front();
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> Result<RocksSnapshot, StorageError> {
+        if let Some(missing) = self.current() {
+            return Err(corrupt("received snapshot", format_args!("it ends before the end of {}", missing.name)));
+        }
+        crash_point::reach("snapshot.receive.before_finish");
+        super::write_manifest(&self.snapshot.dir(), self.snapshot.manifest())?;
+        sync_dir(&self.snapshot.dir())?;
+        self.snapshot.shared.files_verified.store(true, Ordering::Relaxed);
+        Ok(self.snapshot)
+    }
+}
+
+fn verify_and_sync(incoming: &IncomingFile, expected: &SnapshotFile) -> Result<(), StorageError> {
+    let hash = incoming.hasher.finalize();
+    if incoming.hasher.count() != expected.size_bytes || hash.as_bytes() != expected.blake3.as_ref() {
+        return Err(corrupt("received snapshot", format_args!("{} differs from the manifest", expected.name)));
+    }
+    incoming.file.sync_all().map_err(io("sync a snapshot's file"))
+}

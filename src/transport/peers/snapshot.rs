@@ -1,0 +1,118 @@
+//! Client side of a snapshot transfer: throttled, and timed out only on a lack of progress.
+//!
+//! No file is read before the peer has said which ones it lacks. The peer scans the records, and
+//! this node repeats the scan only if the peer finds them invalid, to learn whose disk is at fault.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt, stream};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Code, Request, Streaming};
+
+use super::GrpcPeerLink;
+use super::connection::Client;
+use crate::consensus::{LinkError, SnapshotSendError};
+use crate::limits::SNAPSHOT_STALL_TIMEOUT;
+use crate::proto::raft::snapshot_progress::Step;
+use crate::proto::raft::snapshot_request::Part;
+use crate::proto::raft::{SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse};
+use crate::storage::{RocksSnapshot, StorageError, Vote};
+use crate::transport::throttle::Throttle;
+
+pub(super) struct SnapshotSender<'a> {
+    pub(super) link: &'a GrpcPeerLink,
+    pub(super) client: Client,
+    pub(super) vote: Vote,
+    pub(super) snapshot: RocksSnapshot,
+    pub(super) bytes_per_second: u64,
+}
+
+fn stalled(after: Duration) -> LinkError {
+    LinkError::NoAnswer(format!("the snapshot transfer made no progress for {after:?}"))
+}
+
+fn out_of_order() -> SnapshotSendError {
+    LinkError::NoAnswer("the peer skipped or repeated a step of the snapshot transfer".to_owned()).into()
+}
+
+impl SnapshotSender<'_> {
+    /// `within` is how long a peer that reports no progress may be silent.
+    pub(super) async fn send(&self, within: Duration) -> Result<SnapshotResponse, SnapshotSendError> {
+        let (outgoing, request) = self.request();
+        let opened = timeout(SNAPSHOT_STALL_TIMEOUT, self.client.clone().transfer_snapshot(request)).await;
+        let mut progress = match opened.map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))? {
+            Ok(response) => response.into_inner(),
+            Err(status) if status.code() == Code::Unimplemented => {
+                drop(outgoing);
+                return self.send_whole(within).await;
+            }
+            Err(status) => return Err(self.link.on_failure(&status).into()),
+        };
+        let Step::Missing(missing) = self.next_step(&mut progress).await? else { return Err(out_of_order()) };
+        let feeding = self.feed(self.snapshot.chunks_of(&missing.names), outgoing, within);
+        match tokio::try_join!(feeding, self.next_step(&mut progress))?.1 {
+            Step::Installed(response) => Ok(response),
+            Step::Invalid(cause) => {
+                let snapshot = self.snapshot.clone();
+                let verified = tokio::task::spawn_blocking(move || snapshot.verify()).await;
+                verified.map_err(|panic| StorageError::Io { operation: "verify a snapshot", cause: panic.to_string() })??;
+                Err(LinkError::Refused(format!("{cause}; the sender's copy is intact: check the receiver's disk")).into())
+            }
+            Step::Missing(_) => Err(out_of_order()),
+        }
+    }
+
+    /// Sends every file, to a peer of release 0.1.0.
+    async fn send_whole(&self, within: Duration) -> Result<SnapshotResponse, SnapshotSendError> {
+        let ((outgoing, request), mut client) = (self.request(), self.client.clone());
+        let feeding = async {
+            self.feed(self.snapshot.chunks(), outgoing, within).await?;
+            sleep(within).await;
+            Err(stalled(within).into())
+        };
+        tokio::select! {
+            failed = feeding => failed,
+            response = client.install_snapshot(request) => Ok(response.map_err(|status| self.link.on_failure(&status))?.into_inner()),
+        }
+    }
+
+    /// Returns a request that starts with the header, and the channel for its chunks.
+    fn request(&self) -> (mpsc::Sender<Bytes>, Request<impl Stream<Item = SnapshotRequest> + Send + use<>>) {
+        let header = SnapshotHeader { vote: Some(self.vote), manifest: Some(self.snapshot.manifest().clone()) };
+        let (outgoing, chunks) = mpsc::channel(1);
+        let parts = stream::iter([Part::Header(header)]).chain(ReceiverStream::new(chunks).map(Part::Chunk));
+        (outgoing, self.link.request_with_identity(parts.map(|part| SnapshotRequest { part: Some(part) })))
+    }
+
+    /// Passes `chunks` to the request, and then ends it.
+    async fn feed(
+        &self,
+        chunks: impl Stream<Item = Result<Bytes, StorageError>>,
+        outgoing: mpsc::Sender<Bytes>,
+        within: Duration,
+    ) -> Result<(), SnapshotSendError> {
+        let (mut chunks, mut throttle) = (pin!(chunks), Throttle::new(self.bytes_per_second));
+        while let Some(chunk) = chunks.next().await.transpose()? {
+            throttle.admit(chunk.len() as u64).await;
+            if timeout(within, outgoing.send(chunk)).await.map_err(|_| stalled(within))?.is_err() {
+                // The call has ended, and its response says why.
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn next_step(&self, progress: &mut Streaming<SnapshotProgress>) -> Result<Step, SnapshotSendError> {
+        loop {
+            let report =
+                timeout(SNAPSHOT_STALL_TIMEOUT, progress.message()).await.map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))?;
+            if let Some(step) = report.map_err(|status| self.link.on_failure(&status))?.ok_or_else(out_of_order)?.step {
+                return Ok(step);
+            }
+        }
+    }
+}

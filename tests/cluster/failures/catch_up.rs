@@ -1,0 +1,83 @@
+//! Tests of snapshot transfers that are interrupted, have a corrupt sender or an older receiver.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::divergence::change_the_account_of;
+use crate::harness::{Cluster, until};
+use crate::rejoin::place_orders;
+
+const SHORT_LOG: [&str; 2] = ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"];
+
+/// Starts a cluster of one, so that the sender is known.
+fn alone(settings: &[&str]) -> Cluster {
+    let mut cluster = Cluster::with_settings(1, &[&SHORT_LOG, settings].concat());
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    cluster
+}
+
+fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
+    place_orders(cluster.client_address(node), orders);
+    until("the log is purged", || cluster.metric(node, "stampede_raft_purged_index") > Some(orders - 100));
+}
+
+fn join(cluster: &mut Cluster) -> u64 {
+    let (token, node) = (cluster.token(), cluster.add());
+    cluster.start_joining(node, &token);
+    node
+}
+
+/// The bytes that the node asked for in each attempt.
+fn requested_bytes(cluster: &Cluster, node: u64) -> Vec<u64> {
+    cluster.log(node).lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()?["missing_bytes"].as_u64()).collect()
+}
+
+#[test]
+fn throttled_transfer_resumes_after_the_receiver_is_killed() {
+    let mut cluster = alone(&["raft.snapshot_max_rate=64KiB"]);
+    write_and_purge(&cluster, 1, 900);
+    let node = join(&mut cluster);
+    let cache = cluster.data_dir(node).join("snapshots/incoming-tables");
+    until("a table has arrived", || fs::read_dir(&cache).is_ok_and(|tables| tables.count() > 0));
+    cluster.kill(node);
+    cluster.start(node);
+    until("both hold the same", || cluster.same_digest());
+    let attempts = requested_bytes(&cluster, node);
+    assert!(matches!(attempts[..], [first, .., last] if last < first), "{attempts:?}");
+    assert!(cluster.log(1).matches("snapshot_sending").count() <= 2, "retries are not logged");
+}
+
+#[test]
+fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
+    let mut cluster = alone(&[]);
+    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+    write_and_purge(&cluster, 1, 150);
+    cluster.kill(1);
+    change_the_account_of(placed["order_id"].as_str().unwrap(), &cluster, 1);
+    cluster.start(1);
+    cluster.until_started(1);
+    write_and_purge(&cluster, 1, 300);
+    let node = join(&mut cluster);
+    assert_eq!(cluster.wait(1).code(), Some(21));
+    assert!(cluster.log(1).contains("the records hash to"), "{}", cluster.log(1));
+    assert!(cluster.is_running(node) && !requested_bytes(&cluster, node).is_empty(), "{}", cluster.log(node));
+    assert_eq!(cluster.metric(node, "stampede_raft_applied_index").unwrap_or(0), 0);
+}
+
+#[cfg(feature = "drill-controls")]
+#[test]
+fn receiver_that_cannot_resume_gets_the_whole_snapshot() {
+    let mut cluster = Cluster::with_settings(1, &SHORT_LOG);
+    let old = ("STAMPEDE_LEVEL_CAP", "0".as_ref());
+    cluster.start_in(1, &[old]);
+    cluster.until_started(1);
+    cluster.form();
+    write_and_purge(&cluster, 1, 150);
+    let (token, node) = (cluster.token(), cluster.add());
+    cluster.start_in(node, &[old, ("STAMPEDE_JOIN", token.as_ref())]);
+    until("both hold the same", || cluster.same_digest());
+    assert!(cluster.log(1).contains("snapshot_sending") && requested_bytes(&cluster, node).is_empty());
+}
