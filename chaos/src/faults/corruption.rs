@@ -26,6 +26,11 @@ impl Injection<'_> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
+            // A ledger may have no file with orders before its first snapshot.
+            if self.fault.kind == FaultKind::FlipLedgerFollower && node.status().await.is_some_and(|it| it.snapshot_index == 0)
+            {
+                let _fault_may_miss = node.trigger_snapshot().await;
+            }
             if !kill(node).await? {
                 continue;
             }
@@ -35,7 +40,8 @@ impl Injection<'_> {
                 self.wait_healed(*target).await?;
                 continue;
             };
-            damage.turn_over()?;
+            let file = damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
+            damage.turn_over_in(&file)?;
             self.record_stage(FaultStage::Injected, *target)?;
             let ended = self.start_and_read_all(node).await?;
             if ended.is_some_and(|exit| exit.code == Some(STORAGE_CORRUPT)) {
@@ -47,7 +53,7 @@ impl Injection<'_> {
                 problems
                     .push(format!("fault {fault}: node {node} exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}"));
             }
-            damage.turn_over()?;
+            damage.turn_over_in(&file)?;
             if ended.is_some() {
                 node.start().await?;
             }

@@ -5,7 +5,7 @@
 //!
 //! - the tail of a journal (a write-ahead log or a manifest), where a torn record looks like one
 //!   that was never synced (see the node's Raft log store);
-//! - the ledger's write-ahead log, which is not synced and may end anywhere.
+//! - a write-ahead log that is not synced, and so may end anywhere.
 //!
 //! The node must detect any other corruption when it reads it. A repair touches only the corrupted
 //! bytes, so it keeps everything that the node wrote in the meantime.
@@ -18,6 +18,9 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use rand::SeedableRng;
+use rand::seq::IndexedRandom;
+use rand_chacha::ChaCha8Rng;
 
 /// Possible numbers of corrupted bytes, one bit in each. They are small so that the result still
 /// looks like valid data.
@@ -41,7 +44,8 @@ pub struct BitFlips {
 
 impl BitFlips {
     /// Uses `choice` to pick bytes among the files of a database, including its write-ahead logs if
-    /// they are synced. Returns `None` if no file is large enough yet.
+    /// they are synced. A file's chance is proportional to its size, because a ledger has many tiny
+    /// files that hold little but metadata. Returns `None` if no file is large enough yet.
     ///
     /// # Errors
     /// The folder cannot be read.
@@ -51,7 +55,7 @@ impl BitFlips {
             let entry = entry?;
             let name = entry.file_name().into_string().unwrap_or_default();
             let is_journal = name.starts_with("MANIFEST-") || (wal_is_synced && name.ends_with(".log"));
-            if is_journal || name.ends_with(".sst") {
+            if is_journal || name.ends_with(".sst") || name.ends_with(".blob") {
                 let tail = if is_journal { TAIL_BYTES } else { 0 };
                 files.push((name, entry.metadata()?.len().saturating_sub(tail)));
             }
@@ -59,10 +63,9 @@ impl BitFlips {
         // Directory order is arbitrary.
         files.sort();
         files.retain(|(_, bytes)| *bytes >= ELIGIBLE_BYTES_MIN);
-        let nth = (choice as usize).checked_rem(files.len());
-        Ok(nth.map(|nth| {
-            let (name, bytes) = &files[nth];
-            let spots = FLIP_COUNTS[choice as usize / files.len() % FLIP_COUNTS.len()];
+        let mut rng = ChaCha8Rng::seed_from_u64(choice.into());
+        Ok(files.choose_weighted(&mut rng, |(_, bytes)| *bytes).ok().map(|(name, bytes)| {
+            let spots = FLIP_COUNTS[choice as usize % FLIP_COUNTS.len()];
             let step = bytes / spots;
             let at = (0..spots).map(|spot| spot * step + u64::from(choice) % step).collect();
             Self { file: database.join(name), at }
@@ -79,11 +82,21 @@ impl BitFlips {
     /// # Errors
     /// It cannot be read or written.
     pub fn turn_over(&self) -> anyhow::Result<()> {
+        match self.open() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            opened => self.turn_over_in(&opened.with_context(|| self.file.display().to_string())?),
+        }
+    }
+
+    /// A repair through this handle reaches a snapshot's hard link even if the database has deleted
+    /// its own.
+    pub(crate) fn open(&self) -> io::Result<File> {
+        File::options().read(true).write(true).open(&self.file)
+    }
+
+    /// [`Self::turn_over`], through a handle from [`Self::open`].
+    pub(crate) fn turn_over_in(&self, file: &File) -> anyhow::Result<()> {
         let path = || self.file.display().to_string();
-        let file = match File::options().read(true).write(true).open(&self.file) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            opened => opened.with_context(path)?,
-        };
         for at in &self.at {
             let mut byte = [0];
             file.read_exact_at(&mut byte, *at).with_context(path)?;
@@ -160,6 +173,26 @@ mod tests {
         assert!(bytes().iter().all(|byte| *byte == 7));
         fs::remove_file(damage.file()).unwrap();
         damage.turn_over().unwrap();
+    }
+
+    #[test]
+    fn repair_reaches_hard_link_of_deleted_file() {
+        let folder = folder(&[("000012.sst", 50_000)]);
+        let damage = BitFlips::draw(folder.path(), false, 1).unwrap().unwrap();
+        let (file, link) = (damage.open().unwrap(), folder.path().join("link"));
+        fs::hard_link(damage.file(), &link).unwrap();
+        damage.turn_over_in(&file).unwrap();
+        fs::remove_file(damage.file()).unwrap();
+        damage.turn_over_in(&file).unwrap();
+        assert!(fs::read(link).unwrap().iter().all(|byte| *byte == 7));
+    }
+
+    #[test]
+    fn tables_and_blobs_are_chosen_by_size() {
+        let folder = folder(&[("000011.sst", 2_000), ("000012.blob", 18_000), ("000013.log", 0)]);
+        let draws = (0..1_000).map(|choice| BitFlips::draw(folder.path(), true, choice).unwrap().unwrap());
+        let blobs = draws.filter(|damage| damage.file().ends_with("000012.blob")).count();
+        assert!((850..950).contains(&blobs), "{blobs}");
     }
 
     #[test]

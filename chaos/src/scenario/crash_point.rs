@@ -9,13 +9,15 @@ pub struct CrashPoint(&'static str);
 
 impl CrashPoint {
     /// The crash points that a running node can reach.
-    pub const ALL: [&str; 15] = [
+    pub const ALL: [&str; 17] = [
         "log.append.before_write",
         "log.append.before_done",
         "log.purge.before_write",
         "log.purge.before_done",
         "ledger.apply.before_write",
         "ledger.apply.before_answer",
+        "ledger.flush.before_ingest",
+        "ledger.flush.after_ingest",
         "snapshot.build.before_manifest",
         "snapshot.build.before_rename",
         "snapshot.build.after_rename",
@@ -36,10 +38,11 @@ impl CrashPoint {
         self.0
     }
 
-    /// Whether the point is reached only when a snapshot is built and the log is purged behind it.
+    /// Whether the point is reached by building a snapshot, which flushes the ledger first and
+    /// purges the log afterwards.
     #[must_use]
     pub fn is_of_snapshots(self) -> bool {
-        ["snapshot.build", "snapshot.remove", "log.purge"].iter().any(|step| self.0.starts_with(step))
+        ["ledger.flush", "snapshot.build", "snapshot.remove", "log.purge"].iter().any(|step| self.0.starts_with(step))
     }
 }
 

@@ -1,8 +1,7 @@
 //! The prefill, which gives a run old data: paid orders that are placed before the warm-up, and
 //! sent again during the run.
 //!
-//! Its calls are recorded and checked like all others. All of its payments go through one gateway,
-//! because a node caches the newest payments of each.
+//! Its calls are recorded and checked like all others.
 
 use std::sync::Arc;
 

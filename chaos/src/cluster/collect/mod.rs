@@ -37,8 +37,8 @@ fn interval(period: Duration) -> tokio::time::Interval {
 }
 
 /// Makes a possibly corrupt node return its whole ledger and log. If it cannot read something, it
-/// exits, which ends this call. Whatever it does return is checked like any replica's data: its
-/// digest by V13, and its entries by V16.
+/// exits, which ends this call. The digest and the entries that it does return are checked like any
+/// replica's, by V13 and V16.
 ///
 /// # Errors
 /// The history or `log.bin` cannot be written.
@@ -49,6 +49,8 @@ pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> a
             recorder.record(Record::Digest { at_ns, node: node.id(), log_index, digest: digest.as_str().into() })?;
         }
     }
+    // The audit record has files of its own, which a scan does not read.
+    let _may_exit = audit::hashes(node, 0).await;
     match log.add_all_of(node).await {
         Ok(()) | Err(ReadError::Node(_)) => Ok(()),
         Err(ReadError::File(error)) => Err(error).context("writing log.bin"),

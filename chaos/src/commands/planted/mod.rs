@@ -146,7 +146,7 @@ pub const PLANTED_BUGS: [PlantedBug; 18] = [
     PlantedBug { number: 17, what: "restores without the serial rule", scenario: "lose-majority", breaks: &[Restore.id()] },
     PlantedBug {
         number: 18,
-        what: "forgets a payment that has left the cache",
+        what: "forgets a payment that has left the write buffer",
         scenario: "old-data",
         breaks: &[Idempotence.id(), Linearizability.id()],
     },

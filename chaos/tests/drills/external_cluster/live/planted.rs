@@ -33,8 +33,9 @@ fn bug_2_is_found() {
 
 #[test]
 fn bug_3_is_found() {
-    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '2s', lasts = '200ms' }]";
-    finds_planted_bug(3, &scenario("4s", faults), &["V1", "V7", "V8", "V13"]);
+    // The kill follows a snapshot, because the replay of the log restores all later payments.
+    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '5s', lasts = '200ms' }]";
+    finds_planted_bug(3, &scenario("7s", faults), &["V1", "V7", "V8", "V13"]);
 }
 
 #[test]
