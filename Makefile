@@ -101,7 +101,7 @@ drill: build ## Send three real nodes a rush that fits this machine, kill their 
 soak: build ## Half an hour of an ordinary day with a fault every thirty seconds (DRILL_ARGS="--seed 7")
 	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-drills: build drill-tools ## Run every scenario but the soak with three seeds: under two hours on two cores (DRILL_ARGS="smoke --seeds 1")
+drills: build drill-tools ## Run every scenario but the soak and casn2024-full with three seeds: under two hours on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 upgrade-drill: build $(RELEASED) ## Upgrade three nodes under load from the latest release, which it builds from the git history

@@ -44,6 +44,8 @@ pub const DELAY_MAX: Duration = Duration::from_secs(10 * 60);
 /// A late payment arrives within this time after its order expired.
 pub const LATE_PAYMENT_MAX: Duration = Duration::from_secs(1);
 pub const SERIES_MAX: usize = 16;
+/// Stamps in one series, far more than a drill can sell.
+pub const SERIES_STAMPS_MAX: u64 = 1_000_000_000;
 /// Attempts of one request.
 pub const ATTEMPTS_MAX: u32 = 10_000;
 /// Concurrent buyers. Each costs a task and a few hundred bytes.
@@ -156,7 +158,7 @@ pub const EXPORT_INTERVAL: Duration = Duration::from_millis(100);
 pub const CONTROL_DEADLINE: Duration = Duration::from_secs(2);
 /// Timeout of one read of the log's tail, or of a digest list.
 pub const ADMIN_DEADLINE: Duration = Duration::from_secs(10);
-/// Timeout of one replica's whole scan.
+/// Time for a replica to send the next part of a scan. It reads its whole ledger before the first.
 pub const SCAN_DEADLINE: Duration = Duration::from_secs(120);
 
 /// If the tool sends a call later than this after its intended time, it cannot blame the system for
@@ -330,6 +332,15 @@ pub const PREFILL_ORDERS_MAX: u32 = 10_000_000;
 pub const PREFILL_BUYERS: usize = 200;
 /// Interval at which a prefilled order and its payment are sent again.
 pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Orders of a bulk load. The checker keeps a few hundred bytes of each in memory.
+pub const BULK_ORDERS_MAX: u32 = 20_000_000;
+/// Set by the protocol.
+pub const BATCH_COMMANDS_MAX: u32 = 1_000;
+/// Concurrent batches of a bulk load. A node sheds batches once ten full ones are queued.
+pub const BULK_SENDERS_MAX: u32 = 10;
+/// Timeout of a batch call. A node responds by [`SERVER_DEADLINE`].
+pub const BATCH_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Time from the end of the old cluster until the new one may start. The checker tells their
 /// responses apart by time, so all responses of the old one must have been recorded by then.

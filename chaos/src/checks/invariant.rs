@@ -184,6 +184,10 @@ invariants! {
     "In a live drill, the first payments of up to two earlier drills, and their orders, are as \
      those drills left them. Each of these requests is sent again, and is replayed with its first \
      result and log position.";
+
+    BulkLoad, "V28", "every order of a bulk load is issued in time",
+    "With `traffic.bulk`, the issue of exactly `orders` orders is acknowledged in its series, or the \
+     run is inconclusive. As an objective, the last comes at most `within` after the warm-up began.";
 }
 
 impl Invariant {

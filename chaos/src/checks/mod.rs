@@ -20,7 +20,7 @@
 //! | [`ledger`] | durability, serials, money, expiry, restores | V1 to V7, V18, V24, V25 |
 //! | [`consistency`] | idempotence, effects, linearizability | V8 to V12, V17 |
 //! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
-//! | [`liveness`] | recovery, overload, resource use | V14, V15, V22, V23 |
+//! | [`liveness`] | recovery, overload, resource use, bulk loads | V14, V15, V22, V23, V28 |
 //! | [`coverage`] | whether the faults took effect | V20 |
 //! | [`live`] | the real ledger and earlier drills of a live cluster | V26, V27 |
 
@@ -58,6 +58,7 @@ use ledger::lost_notices::reconciliation_completes;
 use ledger::money::money_adds_up;
 use ledger::restore::loss_is_as_announced;
 use ledger::serials::claims_do_not_overlap;
+use liveness::bulk::BulkResult;
 use liveness::overload::overload_is_shed_in_order;
 use liveness::recovery::bounded_recovery;
 use liveness::resource_growth::{memory_is_bounded, nothing_grows};
@@ -118,6 +119,7 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
     ];
     findings.extend(nothing_grows(evidence));
     findings.extend(memory_is_bounded(evidence));
+    findings.extend(shards.bulk.result(evidence).map(BulkResult::finding));
     findings.extend(restore);
     findings.extend(reconciliation_completes(evidence, shards.payments_recovered));
     findings.extend(live::real_totals_move_as_they_may(evidence));

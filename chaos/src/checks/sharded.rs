@@ -10,6 +10,7 @@ use super::consistency::{idempotence, linearizability, no_effect, sessions, unkn
 use super::failures_2024::OrderFailures;
 use super::ledger::serials::Claim;
 use super::ledger::{accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation, serials};
+use super::liveness::bulk::BulkIssues;
 use super::liveness::timeline;
 use super::replication::raft;
 use super::{Evidence, Finding};
@@ -32,6 +33,7 @@ pub struct ShardResults {
     pub issued_ns: Vec<u64>,
     /// The payments that reconciliation recorded.
     pub payments_recovered: u64,
+    pub bulk: BulkIssues,
 }
 
 impl ShardResults {
@@ -62,6 +64,7 @@ impl ShardResults {
             claims: serials::claims(case),
             issued_ns: timeline::issues(&case.lot.ops),
             payments_recovered: lost_notices::recovered(case),
+            bulk: BulkIssues::of(case),
         }
     }
 
@@ -78,6 +81,7 @@ impl ShardResults {
         self.claims.extend(other.claims);
         self.issued_ns.extend(other.issued_ns);
         self.payments_recovered += other.payments_recovered;
+        self.bulk.merge(other.bulk);
     }
 
     /// Checks all shards, a few at a time. Also returns the timing of every call, in history order.

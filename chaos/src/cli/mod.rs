@@ -120,7 +120,7 @@ pub(crate) enum Command {
     /// Run built-in scenarios with several seeds each; every run must pass.
     #[command(after_help = EXIT_CODES)]
     Suite {
-        /// Names of built-in scenarios (default: all).
+        /// Names of built-in scenarios (default: all but casn2024-full).
         scenarios: Vec<String>,
         /// Number of seeds for each scenario.
         #[arg(long, default_value_t = 3)]

@@ -13,8 +13,10 @@
 //!
 //! Three transports share these rules: unary calls, the `stream` on which portals submit batches,
 //! and the `webhook` through which gateways report payments. Calls to the admin port (`operators`)
-//! are unary. [`crate::traffic`] decides which requests to send, and when to retry.
+//! are unary, and so is each `batch` of a bulk load. [`crate::traffic`] decides which requests to
+//! send, and when to retry.
 
+mod batch;
 mod channel;
 mod classify;
 mod convert;
@@ -41,6 +43,7 @@ use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;
 use crate::util::task_group::TaskGroup;
 
+pub(crate) use batch::BatchCall;
 pub use channel::Channel;
 pub(crate) use channel::{channel, channel_without_metadata};
 pub use classify::outcome_of_status;
@@ -279,7 +282,7 @@ impl Client {
     /// # Errors
     /// The history can no longer be written; nothing may be sent any more.
     pub async fn send(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
-        let node = self.nodes.iter().find(|node| node.node == call.node).expect("callers choose among node_ids");
+        let node = self.node(call.node);
         let result = match call.way {
             Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Transport::Unary { deadline_on_wire } => {
@@ -294,11 +297,20 @@ impl Client {
                 self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
             }
         }?;
-        self.failed_calls.note(node.node, self.recorder.now_ns(), &result);
-        if let Some(reason) = failures::denial(&result) {
-            self.late_responses.record_violation(format!("node {} denied a call that its role allows: {reason}", node.node));
-        }
+        self.note_failure(node.node, self.recorder.now_ns(), &result);
         Ok(result)
+    }
+
+    fn node(&self, id: u16) -> &NodeClient {
+        self.nodes.iter().find(|node| node.node == id).expect("callers choose among node_ids")
+    }
+
+    /// Does nothing for a call that the cluster served.
+    fn note_failure(&self, node: u16, at_ns: u64, result: &CallResult) {
+        self.failed_calls.note(node, at_ns, result);
+        if let Some(reason) = failures::denial(result) {
+            self.late_responses.record_violation(format!("node {node} denied a call that its role allows: {reason}"));
+        }
     }
 
     /// Records that the product may send `request` on the tool's behalf until the returned guard is
@@ -327,7 +339,7 @@ impl Client {
             Ok(place) => self.wait_for_response(op, answer.inspect(move |_| drop(place)).boxed(), deadline).await,
             Err(_) => Outcome::NotDone { reason: CONNECTION_FULL.into() },
         };
-        sent.settle(outcome.clone())?;
+        sent.settle(self.recorder.now_ns(), outcome.clone())?;
         Ok(CallResult::Sent(op, outcome))
     }
 
@@ -357,9 +369,9 @@ pub(crate) struct SentCall<'a> {
 }
 
 impl SentCall<'_> {
-    fn settle(mut self, outcome: Outcome) -> Result<(), HistoryClosed> {
+    fn settle(mut self, at_ns: u64, outcome: Outcome) -> Result<(), HistoryClosed> {
         self.is_settled = true;
-        self.recorder.record(Record::Return(Return { op: self.op, at_ns: self.recorder.now_ns(), outcome }))
+        self.recorder.record(Record::Return(Return { op: self.op, at_ns, outcome }))
     }
 }
 

@@ -308,7 +308,7 @@ impl SentBatches {
     }
 }
 
-fn outcome(result: Option<CommandResult>) -> Outcome {
+pub(super) fn outcome(result: Option<CommandResult>) -> Outcome {
     match result.and_then(|result| result.result) {
         Some(command_result::Result::PlaceOrder(response)) => convert::placed(response),
         Some(command_result::Result::RecordPayment(response)) => convert::recorded(response),

@@ -31,6 +31,11 @@ impl Unary {
         let clerks = PaymentServiceClient::new(channel(admin, &door.in_role(Role::Clerk)));
         Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, door)), clerks }
     }
+
+    /// The client whose role allows this command of a batch.
+    pub(super) fn for_command(self, request: &Request) -> IssuanceServiceClient<Channel> {
+        if matches!(request, Request::RecordPayment { .. }) { self.gateways } else { self.public }
+    }
 }
 
 pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {

@@ -189,6 +189,7 @@ impl ClusterFile {
             !scenario.cluster.tls || self.nodes.iter().all(|node| node.address.door.has_tls()),
             "cluster.tls is supported only on nodes that the tool starts itself, or with tls_dir in the cluster file"
         );
+        ensure!(scenario.traffic.bulk.is_none(), "traffic.bulk is supported only on nodes that the tool starts itself");
         ensure!(!scenario.traffic.reconcile, "traffic.reconcile is supported only on nodes that the tool starts itself");
         let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
         ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
@@ -517,6 +518,7 @@ mod tests {
             ("rolling-restart", "stop-follower is supported only on nodes"),
             ("certificate-rotation", "cluster.tls is supported only on nodes"),
             ("slow-link", "slow-leader is supported only on nodes"),
+            ("casn2024-full", "traffic.bulk is supported only"),
             ("bridge", "the scenario is for 5 nodes, but this cluster file has 3"),
         ] {
             let error = refused(EXAMPLES[0].1, scenario);

@@ -46,6 +46,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
             "           these are upper limits: the run first measures the cluster's capacity, and sends {share} of it"
         )?;
     }
+    if let Some(bulk) = &traffic.bulk {
+        writeln!(text, "bulk       {} orders in batches of {}; the fault phase ends with the last", bulk.orders, bulk.batch)?;
+    }
     writeln!(text, "phases     warm-up {}, faults {}, settle {}", phases.warm_up, phases.faults, phases.settle)?;
     writeln!(text, "faults     (each targets the node that has the role when the fault fires)")?;
     let plan = faults::plan::plan(scenario, seed);

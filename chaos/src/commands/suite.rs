@@ -28,7 +28,7 @@ pub struct Options {
     /// Number of seeds for each scenario, starting at `first_seed`.
     pub seeds: u64,
     pub first_seed: u64,
-    /// Empty for all built-in scenarios.
+    /// Empty for all built-in scenarios without a bulk load.
     pub scenarios: Vec<String>,
     /// Concurrent runs.
     pub jobs: u16,
@@ -88,6 +88,9 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
     let (mut can_run, mut not_held) = (Vec::new(), Vec::new());
     for (name, text) in BUILT_IN.into_iter().filter(|(name, _)| is_wanted(name)) {
         let scenario = Scenario::parse(text)?;
+        if options.scenarios.is_empty() && !runs_by_default(&scenario) {
+            continue;
+        }
         match doctor::missing(&scenario, &options.binaries.node) {
             None => can_run.push((scenario, text)),
             Some(missing) => {
@@ -113,6 +116,11 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
         say!("  {what}: {}", exit.meaning());
     }
     Ok(worst(not_held.iter().map(|one| one.exit)))
+}
+
+/// A bulk load takes minutes and many gigabytes.
+fn runs_by_default(scenario: &Scenario) -> bool {
+    scenario.traffic.bulk.is_none()
 }
 
 fn print_objectives(done: &[Done]) {
@@ -196,11 +204,9 @@ mod tests {
     /// Two cores run one drill at a time.
     #[test]
     fn full_suite_fits_two_hours_on_two_cores() {
-        let lengths = BUILT_IN.map(|(_, text)| {
-            let scenario = Scenario::parse(text).unwrap();
-            scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD
-        });
-        let minutes = 3 * lengths.iter().sum::<Duration>().as_secs() / 60;
+        let scenarios = BUILT_IN.iter().map(|(_, text)| Scenario::parse(text).unwrap()).filter(runs_by_default);
+        let lengths = scenarios.map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
+        let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
         assert!(minutes < 120, "{minutes} minutes");
     }
 

@@ -80,11 +80,30 @@ pub async fn inject(
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
+    inject_until(std::future::pending(), surroundings, plan, guards, phase_start, on_effect).await
+}
+
+/// Like [`inject`], but no fault fires after `end`. One that is active then runs its course.
+pub(crate) async fn inject_until(
+    end: impl Future<Output = ()>,
+    surroundings: InjectionContext<'_>,
+    plan: &Plan,
+    guards: &Guards,
+    phase_start: Instant,
+    on_effect: impl Fn(FaultKind),
+) -> anyhow::Result<InjectionReport> {
     let InjectionContext { cluster, provider, recorder, log } = surroundings;
     let injection = |fault| Injection { cluster, provider, recorder, log, fault };
     let mut injected = InjectionReport::default();
     let mut schedule = Schedule::new(plan, phase_start);
-    while let Some(aimed) = schedule.next(cluster).await {
+    let mut end = std::pin::pin!(end);
+    loop {
+        let next = tokio::select! {
+            biased;
+            () = &mut end => None,
+            next = schedule.next(cluster) => next,
+        };
+        let Some(aimed) = next else { break };
         for one in &aimed {
             injection(one.fault).record_planned(&one.targets)?;
         }

@@ -3,6 +3,7 @@
 //! It has no targets, because the leader is known only when a fault fires. Conditional faults get
 //! their numbers here, but no times.
 
+use std::iter::repeat;
 use std::time::Duration;
 
 use rand::seq::SliceRandom;
@@ -87,9 +88,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         let at_ms = host.at_ms + rng.random_range(lasts_ms / 4..=lasts_ms / 2);
         drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
-    for one in &scenario.faults.at {
+    for (one, at_ms) in scenario.faults.at.iter().flat_map(|one| repeat(one).zip(one.times_ms(scenario.phases.faults))) {
         let choice = one.choice.unwrap_or(choice_for(one.kind, rng.random()));
-        let (at_ms, lasts_ms, parameters) = (one.at.ms(), one.lasts.ms(), one.parameters());
+        let (lasts_ms, parameters) = (one.lasts.ms(), one.parameters());
         let fault = PlannedFault { number: 0, kind: one.kind, at_ms, lasts_ms, parameters, choice, beside: None };
         drawn.push(DrawnFault { fault, may_be_beside: one.beside });
     }

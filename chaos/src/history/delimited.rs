@@ -13,6 +13,8 @@ use prost::Message;
 
 /// Bytes of one message: far above a log entry of a thousand commands.
 const MESSAGE_BYTES_MAX: u64 = 64 * 1024 * 1024;
+/// Bytes of one read or write. A scan has millions of small messages.
+const BUFFER_BYTES: usize = 256 * 1024;
 
 pub struct DelimitedWriter {
     file: BufWriter<File>,
@@ -25,7 +27,7 @@ impl DelimitedWriter {
     /// The file cannot be made.
     pub fn create(path: &Path) -> io::Result<Self> {
         let unfinished = path.with_extension("unfinished");
-        Ok(Self { file: BufWriter::new(File::create(&unfinished)?), unfinished, path: path.to_owned() })
+        Ok(Self { file: BufWriter::with_capacity(BUFFER_BYTES, File::create(&unfinished)?), unfinished, path: path.to_owned() })
     }
 
     /// # Errors
@@ -57,7 +59,7 @@ impl<M: Message + Default> DelimitedReader<M> {
     /// # Errors
     /// The file is not there or cannot be opened.
     pub fn open(path: &Path) -> io::Result<Self> {
-        let file = BufReader::with_capacity(1 << 18, File::open(path)?);
+        let file = BufReader::with_capacity(BUFFER_BYTES, File::open(path)?);
         Ok(Self { file, buffer: Vec::new(), failed: false, of: PhantomData })
     }
 

@@ -185,12 +185,24 @@ pub struct RunFacts {
     /// Absent if the scenario fixed its rate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizing: Option<Sizing>,
+    /// Absent unless the scenario has a bulk load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bulk: Option<BulkFacts>,
     /// Each run of `stampede reconcile --apply`. Absent unless the scenario can lose notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reconciliations: Option<Vec<ReconcileRun>>,
     /// The plan as resolved from the seed; kept for people and for shrinking, not judged.
     #[serde(default)]
     pub plan: serde_json::Value,
+}
+
+/// What a bulk load must achieve (V28).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BulkFacts {
+    /// The code of the series that only its orders use.
+    pub series: String,
+    pub orders: u64,
+    pub within_ms: u64,
 }
 
 /// One run of `stampede reconcile --apply`. Nothing else writes payments while it runs.

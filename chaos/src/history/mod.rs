@@ -27,7 +27,7 @@ pub mod writer;
 pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
-pub use folder::{Bounds, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
+pub use folder::{Bounds, BulkFacts, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
 pub use ids::{order_id, order_text, series_code, series_text};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use live::{EarlierRun, LiveFacts, RealTotals, Retried};

@@ -91,6 +91,7 @@ pub(super) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
             dt { "seed" } dd { (verdict.seed) }
             dt { "cluster" } dd { (nodes) " nodes" }
             @if let Some(sizing) = verdict.sizing { dt { "load" } dd { (sizing) } }
+            @if let Some(bulk) = verdict.bulk { dt { "bulk load" } dd { (bulk) } }
             dt { "started" } dd { (wall_time(evidence.facts.started_at_ms)) }
             @if let Some(run_s) = verdict.run_s { dt { "duration" } dd { (run_s) " s" } }
             dt { "checked in" } dd { (duration(float(verdict.judged_in_ms))) }

@@ -27,11 +27,13 @@ pub(super) struct BackgroundActors {
 impl BackgroundActors {
     pub(super) fn start(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let (policy, middle) = (scenario.traffic.policy, scenario.traffic_length() / 2);
+        let policy = scenario.traffic.policy;
+        // The length of a run with a bulk load is not known in advance.
+        let delay = if scenario.traffic.bulk.is_some() { scenario.phases.warm_up.get() } else { scenario.traffic_length() / 2 };
         let operators_market = Arc::clone(market);
         let operator = tokio::spawn(async move {
             let Some(policy) = policy else { return Ok(()) };
-            tokio::time::sleep(middle).await;
+            tokio::time::sleep(delay).await;
             operator::set_policy(&operators_market, &policy).await
         });
         let share = scenario.traffic.shares.settle_refund;

@@ -12,6 +12,7 @@ pub mod drill;
 mod fsync_probe;
 mod guard;
 pub mod interrupt;
+mod load;
 pub(super) mod metrics;
 pub mod monitoring;
 pub mod outcome;

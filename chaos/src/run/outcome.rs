@@ -175,6 +175,9 @@ fn print_verdict(verdict: &Verdict) {
     say!("objectives  {}", verdict.objectives_text());
     say!("");
     say!("verdict {}", verdict.headline());
+    if let Some(bulk) = verdict.bulk {
+        say!("bulk    {bulk}");
+    }
     if let Some(sizing) = verdict.sizing {
         say!("load    {sizing}");
     }

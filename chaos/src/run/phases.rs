@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::actors::BackgroundActors;
 use super::disaster::Rehearsal;
+use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
 use super::settle::{converge, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
@@ -26,14 +27,14 @@ use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
-use crate::history::{HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder};
+use crate::history::{BulkFacts, HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder};
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
 use crate::run::progress::Progress;
 use crate::scenario::{Disaster, Scenario, Share};
 use crate::traffic::operator;
 use crate::traffic::prefill::Prefill;
-use crate::traffic::{self, Gauges, Workload};
+use crate::traffic::{Gauges, Workload};
 
 /// Source revision of this tool, set at build time.
 const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
@@ -68,9 +69,7 @@ pub(super) async fn run_phases(
     let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
     let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
-    for series in &scenario.traffic.series {
-        operator::open_series(&market, series, scenario.traffic.payment_window).await?;
-    }
+    open_all_series(&market, scenario).await?;
 
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     if scenario.traffic.prefill > 0 {
@@ -136,6 +135,17 @@ async fn form_cluster(
     Ok(facts)
 }
 
+async fn open_all_series(market: &Arc<Workload>, scenario: &Scenario) -> anyhow::Result<()> {
+    for series in &scenario.traffic.series {
+        operator::open_series(market, series, scenario.traffic.payment_window).await?;
+    }
+    if let Some(series) = scenario.traffic.bulk_series() {
+        // No outage and no clock fault lets one of these orders expire.
+        operator::open_series(market, &series, limits::PAYMENT_WINDOW_MAX.into()).await?;
+    }
+    Ok(())
+}
+
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
     let (shed, max) = (gauges.shed.load(Ordering::Relaxed), scenario.clients.buyers_in_flight_max);
     (shed > 0).then(|| format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"))
@@ -169,6 +179,11 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         command: options.command.clone(),
         versions: [("stampede-chaos".to_owned(), tool_version), ("stampede".to_owned(), node_version)].into(),
         sizing: None,
+        bulk: scenario.traffic.bulk.as_ref().map(|bulk| BulkFacts {
+            series: bulk.series.clone(),
+            orders: bulk.orders.into(),
+            within_ms: bulk.within.ms(),
+        }),
         reconciliations: scenario.traffic.loses_notices().then(Vec::new),
         plan: json!({
             "buyers": scenario.buyers(),
@@ -236,10 +251,7 @@ impl Phases<'_> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
-        let arrivals = {
-            let (market, scenario, seed) = (Arc::clone(self.market), scenario.clone(), self.options.seed);
-            tokio::spawn(async move { traffic::run_arrivals(&market, &scenario, seed, epoch_ms).await })
-        };
+        let load = Load::start(self.market, self.cluster, scenario, self.options.seed, epoch_ms);
         let actors = BackgroundActors::start(self.market, scenario, self.options.seed, epoch_ms);
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
@@ -254,7 +266,9 @@ impl Phases<'_> {
             recorder: self.recorder,
             log: &log,
         };
-        let injected = faults::inject(surroundings, self.planned, &scenario.guards, faults_from, landed).await;
+        let injected =
+            faults::inject_until(load.wait_bulk_done(), surroundings, self.planned, &scenario.guards, faults_from, landed)
+                .await;
         let injected = aftermath.note_unavailable_node(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {
@@ -266,11 +280,11 @@ impl Phases<'_> {
             self.rehearsal(disaster).run(collectors).await.with_context(|| format!("rehearsing {}", disaster.kind.name()))?;
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         }
-        tokio::time::sleep_until(faults_from + scenario.phases.faults.get()).await;
+        let _ends_either_way = tokio::time::timeout_at(faults_from + scenario.phases.faults.get(), load.wait_bulk_done()).await;
 
         aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
-        arrivals.await.context("the arrival task panicked")?;
+        load.finish(scenario.phases.settle.get(), aftermath).await?;
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
         actors.stop(wait).await?;
         if !self.market.wait_finished(wait).await {

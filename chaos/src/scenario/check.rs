@@ -91,7 +91,24 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         check_span_range(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
     }
     check_series(scenario)?;
+    check_bulk(scenario)?;
     check_prefill(scenario)
+}
+
+fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
+    let traffic = &scenario.traffic;
+    let (Some(bulk), Some(series)) = (&traffic.bulk, traffic.bulk_series()) else { return Ok(()) };
+    check_range("traffic.bulk.orders", bulk.orders, 1, limits::BULK_ORDERS_MAX)?;
+    check_range("traffic.bulk.orders times traffic.stamps_per_order_max", series.capacity, 1, limits::SERIES_STAMPS_MAX)?;
+    check_range("traffic.bulk.batch", bulk.batch, 1, limits::BATCH_COMMANDS_MAX)?;
+    check_range("traffic.bulk.senders", bulk.senders, 1, limits::BULK_SENDERS_MAX)?;
+    check_span_range("traffic.bulk.within", bulk.within, Duration::from_millis(1), limits::WALL_TIME_MAX)?;
+    check_series_code("traffic.bulk.series", &series.code)?;
+    let is_own = traffic.series.iter().all(|other| other.code != series.code);
+    ensure!(is_own, "traffic.bulk.series is {}, which is also in traffic.series: choose another code", series.code);
+    ensure!(scenario.disaster.is_none(), "traffic.bulk cannot be combined with a disaster");
+    ensure!(!traffic.loses_notices(), "traffic.bulk cannot be combined with lost notifications");
+    Ok(())
 }
 
 fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
@@ -117,7 +134,7 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(whole == Share::WHOLE, "traffic.series: the shares must add up to 100%, but add up to {whole} parts per million");
     for one in series {
         check_series_code("traffic.series", &one.code)?;
-        check_range("traffic.series.capacity", one.capacity, 1, 1_000_000_000)?;
+        check_range("traffic.series.capacity", one.capacity, 1, limits::SERIES_STAMPS_MAX)?;
         check_range("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
     }
     Ok(())
@@ -153,6 +170,9 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     for one in &faults.at {
         check_span_range("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
         check_span_range("faults.at.lasts", one.lasts, Duration::ZERO, lasts_max)?;
+        if let Some(every) = one.every {
+            check_span_range("faults.at.every", every, one.lasts.get().max(Duration::from_secs(1)), limits::PHASE_MAX)?;
+        }
         check_kind("faults.at", scenario, one.kind, &one.parameters())?;
     }
     for when in &faults.when {
@@ -270,7 +290,8 @@ fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Para
 
 fn planned_count(scenario: &Scenario, kind: FaultKind) -> u32 {
     let random: u32 = scenario.faults.random.iter().filter(|one| one.kind == kind).map(|one| one.count).sum();
-    let at: u32 = scenario.faults.at.iter().filter(|one| one.kind == kind).map(|_| 1).sum();
+    let fixed = scenario.faults.at.iter().filter(|one| one.kind == kind);
+    let at: u32 = fixed.flat_map(|one| one.times_ms(scenario.phases.faults)).map(|_| 1).sum();
     let by_condition = |when: &FaultsWhen| when.faults.iter().filter(|one| one.kind == kind).map(|_| when.times).sum::<u32>();
     random + at + scenario.faults.when.iter().map(by_condition).sum::<u32>()
 }

@@ -105,6 +105,8 @@ pub struct RandomFaults {
 pub struct FaultAt {
     pub kind: FaultKind,
     pub at: Span,
+    /// The fault repeats at this interval until the phase ends.
+    pub every: Option<Span>,
     pub lasts: Span,
     pub delay: Option<Span>,
     /// For lossy and corrupting links.
@@ -131,6 +133,12 @@ impl RandomFaults {
 }
 
 impl FaultAt {
+    /// The times at which it fires in a fault phase of this length.
+    pub(crate) fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
+        let next = move |at_ms: &u64| Some(at_ms + self.every?.ms()).filter(|next_ms| *next_ms < phase.ms());
+        std::iter::successors(Some(self.at.ms()), next)
+    }
+
     #[must_use]
     pub const fn parameters(&self) -> Parameters {
         let Self { delay, packets, offset, point, limit, .. } = *self;

@@ -44,7 +44,7 @@ pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub(crate) use traffic::merge;
-pub use traffic::{Clients, Policy, Series, Shares, Traffic};
+pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
 pub use units::{Rate, Share, Size, Span};
 pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 
@@ -58,9 +58,10 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 44] = [
+pub const BUILT_IN: [(&str, &str); 45] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
+    ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
     ("certificate-rotation", include_str!("../../scenarios/certificate-rotation.toml")),
     ("clean", include_str!("../../scenarios/clean.toml")),
@@ -169,6 +170,7 @@ impl Cluster {
 pub struct Phases {
     /// Before the first fault; its latency is the baseline.
     pub warm_up: Span,
+    /// With a bulk load, an upper limit.
     pub faults: Span,
     /// After the last fault is healed.
     pub settle: Span,
@@ -341,7 +343,9 @@ impl Scenario {
         let shares = &self.traffic.shares;
         let mut provoked = self.provokes.clone();
         provoked.insert(FailureOf2024::PaidButNoQuota);
-        let double_payments = u64::from(self.buyers()) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
+        // A bulk load may end the run before most buyers have arrived.
+        let buyers = if self.traffic.bulk.is_some() { 0 } else { self.buyers() };
+        let double_payments = u64::from(buyers) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
         if double_payments >= limits::DOUBLE_PAYMENTS_EXPECTED_MIN {
             provoked.insert(FailureOf2024::PaidTwice);
         }

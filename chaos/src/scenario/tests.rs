@@ -340,3 +340,29 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
     assert!(refusal("lose-majority", add_fees).contains("with a disaster"));
     assert!(refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs"));
 }
+
+#[test]
+fn full_registration_kills_leader_and_follower_in_turn_every_ten_seconds() {
+    let faults = crate::faults::plan::plan(&Scenario::load("casn2024-full").unwrap().0, 1).faults;
+    let expected = (0..900_000).step_by(10_000).zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
+    assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind)).eq(expected), "{faults:?}");
+}
+
+#[test]
+fn invalid_bulk_loads_and_repeats_are_rejected() {
+    let (_, text) = Scenario::load("casn2024-full").unwrap();
+    for (from, to, expected) in [
+        ("orders = 3963832", "orders = 0", "traffic.bulk.orders must be"),
+        ("order_max = 3", "order_max = 300", "times traffic.stamps_per_order_max"),
+        ("batch = 1000", "batch = 1001", "traffic.bulk.batch"),
+        ("senders = 6", "senders = 0", "traffic.bulk.senders"),
+        ("C24", "C2024", "traffic.bulk.series"),
+        ("C24", "EM1", "choose another code"),
+        ("forged_notice", "lost_notice", "lost notifications"),
+        ("20s", "0s", "faults.at.every"),
+        ("kill-leader = 1", "kill-leader = 46", "only 45 are planned"),
+    ] {
+        let error = error_of(&text.replace(from, to));
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -55,6 +55,8 @@ pub struct Traffic {
     /// Paid orders that fill the ledger before the warm-up. Some are sent again during the run.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub prefill: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bulk: Option<Bulk>,
     pub stamps_per_order_min: u32,
     pub stamps_per_order_max: u32,
     /// Buying accounts; orders are spread over them.
@@ -89,6 +91,14 @@ fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 impl Traffic {
+    /// The series of the bulk load. It cannot sell out, and has the face value of the first series.
+    pub(crate) fn bulk_series(&self) -> Option<Series> {
+        let bulk = self.bulk.as_ref()?;
+        let capacity = u64::from(bulk.orders) * u64::from(self.stamps_per_order_max);
+        let face_value_idr = self.series.first()?.face_value_idr;
+        Some(Series { code: bulk.series.clone(), first_number: 1, capacity, face_value_idr, share: Share::default() })
+    }
+
     /// Whether a payment's notification may never arrive.
     #[must_use]
     pub fn loses_notices(&self) -> bool {
@@ -111,6 +121,22 @@ impl Traffic {
         ];
         keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
     }
+}
+
+/// Orders that are placed and paid in batches, as fast as the cluster takes them, from the start of
+/// the warm-up. The fault phase ends with the last one.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Bulk {
+    pub orders: u32,
+    /// The code of a series that the tool opens for these orders alone.
+    pub series: String,
+    /// Commands in one call.
+    pub batch: u32,
+    /// Concurrent calls.
+    pub senders: u32,
+    /// The objective for the time that all orders take (V28).
+    pub within: Span,
 }
 
 /// The share of buyers or payments with each behaviour.

@@ -3,9 +3,10 @@
 //!
 //! The load is open-loop: buyers arrive on schedule whatever the cluster does, and latency counts
 //! from the intended time. The only bound is `clients.buyers_in_flight_max`. The tool sheds
-//! arrivals above it, and counts each one.
+//! arrivals above it, and counts each one. A scenario can add a closed-loop `bulk` load.
 
 pub mod auditor;
+pub(crate) mod bulk;
 pub mod buyer;
 pub mod capacity_probe;
 pub mod charge;

@@ -118,7 +118,7 @@ impl Workload {
     }
 }
 
-const fn is_known(outcome: &Outcome) -> bool {
+pub(super) const fn is_known(outcome: &Outcome) -> bool {
     !matches!(outcome, Outcome::Unknown { .. } | Outcome::NotDone { .. })
 }
 

@@ -7,6 +7,7 @@
 
 mod support;
 
+mod bulk;
 mod cleanup;
 mod cluster_disks;
 mod cluster_examples;

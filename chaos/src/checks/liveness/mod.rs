@@ -1,6 +1,8 @@
-//! Checks of availability: recovery, overload, resource growth and alerts (V14, V15, V22, V23, A1).
+//! Checks of availability: recovery, overload, resource growth, bulk loads and alerts (V14, V15,
+//! V22, V23, V28, A1).
 
 pub mod alerts;
+pub mod bulk;
 pub mod fault_times;
 pub(super) mod harness_lag;
 pub(super) mod low_disks;

@@ -21,8 +21,8 @@ use crate::util::stats::MS;
 
 /// The longest time from sending an order to shedding a payment for which the order counts as
 /// evidence. The gap between the two limits cannot fill this fast. For this system's 38,000
-/// commands it would take 150,000 a second, thirty times its peak; for the 13,000 between orders
-/// and stamps, still ten times.
+/// commands it would take 150,000 arrivals a second, and for the 13,000 between orders and stamps
+/// 50,000. A bulk load is that fast, but has at most 10,000 commands in flight.
 const EVIDENCE_WINDOW_NS: u64 = 250 * MS;
 
 /// `is_overload` means that the scenario offers more load than can be served, all of it new orders.

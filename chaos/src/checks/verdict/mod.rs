@@ -13,6 +13,7 @@ use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::failures_2024::{Failure2024, failures_2024};
 use crate::checks::live::{Narrowed, narrowed};
 use crate::checks::liveness::alerts::AlertSpan;
+use crate::checks::liveness::bulk::BulkResult;
 use crate::checks::liveness::fault_times::{FaultTimes, fault_times};
 use crate::checks::liveness::overload::{Goodput, goodput};
 use crate::checks::liveness::resource_growth::{Growth, growths};
@@ -143,6 +144,9 @@ pub struct Verdict {
     /// `null` if the scenario fixed its rate.
     #[serde(default)]
     pub sizing: Option<Sizing>,
+    /// Present for a run with a bulk load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bulk: Option<BulkResult>,
     /// Number of faults of each kind that took effect.
     pub faults: BTreeMap<String, u64>,
     pub leader_kills: u64,
@@ -272,6 +276,7 @@ impl Verdict {
             orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
             payments_recovered: facts.reconciliations.as_ref().map(|_| of_lots.payments_recovered),
             sizing: facts.sizing,
+            bulk: of_lots.bulk.result(evidence),
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{sleep, timeout};
 
 use super::stopped;
 use crate::cluster::{Cluster, Node};
@@ -61,12 +61,11 @@ impl EventTail {
     /// # Errors
     /// No node delivers the events up to `index`, or the file cannot be written.
     pub async fn finish(mut self, cluster: &Cluster, index: u64) -> anyhow::Result<()> {
-        let deadline = Instant::now() + limits::ADMIN_DEADLINE;
         for node in cluster.nodes() {
-            if self.next.from_index <= index
-                && let Ok(read) = timeout_at(deadline, self.read_from(node, index)).await
-            {
-                read?;
+            // The reader may be far behind, so it stays with a node for as long as it advances.
+            let mut before = None;
+            while self.next.from_index <= index && before.replace(self.next.from_index) < Some(self.next.from_index) {
+                timeout(limits::ADMIN_DEADLINE, self.read_from(node, index)).await.unwrap_or(Ok(()))?;
             }
         }
         self.writer.finish().context("closing events.bin")?;

@@ -124,7 +124,11 @@ impl LogTail {
             for _ in cluster.nodes() {
                 let node = &cluster.nodes()[turn % cluster.nodes().len()];
                 let next_index = self.next_index;
-                match self.read_from(node).await {
+                let read = tokio::select! {
+                    () = stopped(&mut stop) => return Ok(self),
+                    read = self.read_from(node) => read,
+                };
+                match read {
                     Ok(()) if self.next_index > next_index => break,
                     Ok(()) => {}
                     // The next node may be up, or reach back further.

@@ -12,6 +12,7 @@ mod watch;
 use std::time::Duration;
 
 use anyhow::Context;
+use tokio::time::timeout;
 
 use crate::cluster::Node;
 use crate::history::{DelimitedWriter, Record, Recorder, RunFolder};
@@ -43,7 +44,7 @@ fn interval(period: Duration) -> tokio::time::Interval {
 /// # Errors
 /// The history or `log.bin` cannot be written.
 pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> anyhow::Result<()> {
-    if let Ok(Some(header)) = tokio::time::timeout(limits::SCAN_DEADLINE, read_ledger(node)).await {
+    if let Ok(Some(header)) = timeout(limits::SCAN_DEADLINE, read_ledger(node)).await {
         let (at_ns, log_index) = (recorder.now_ns(), header.applied_index);
         for digest in [header.digest, header.scanned_digest] {
             recorder.record(Record::Digest { at_ns, node: node.id(), log_index, digest: digest.as_str().into() })?;
@@ -72,15 +73,13 @@ async fn read_ledger(node: &Node) -> Option<ScanHeader> {
 pub async fn scan(node: &Node, folder: &RunFolder) -> anyhow::Result<()> {
     let whole = async {
         let mut writer = DelimitedWriter::create(&folder.scan(node.id()))?;
-        let mut items = node.admin_api().scan_ledger(ScanLedgerRequest {}).await?.into_inner();
-        while let Some(item) = items.message().await? {
+        let opened = timeout(limits::SCAN_DEADLINE, node.admin_api().scan_ledger(ScanLedgerRequest {})).await;
+        let mut items = opened.context("no response")??.into_inner();
+        while let Some(item) = timeout(limits::SCAN_DEADLINE, items.message()).await.context("no response")?? {
             writer.write(&item)?;
         }
         writer.finish()?;
         anyhow::Ok(())
     };
-    tokio::time::timeout(limits::SCAN_DEADLINE, whole)
-        .await
-        .context("no response")?
-        .with_context(|| format!("scanning node {}", node.id()))
+    whole.await.with_context(|| format!("scanning node {}", node.id()))
 }

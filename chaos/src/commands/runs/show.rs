@@ -72,6 +72,9 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(run_s) = verdict.run_s {
         writeln!(text, "duration  {}, including {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
     }
+    if let Some(bulk) = verdict.bulk {
+        writeln!(text, "bulk      {bulk}")?;
+    }
     if let Some(sizing) = verdict.sizing {
         writeln!(text, "load      {sizing}")?;
     }

@@ -58,7 +58,8 @@ impl Pieces {
         let kept = || places.iter().map(|place| self.pieces[*place]);
         let at: Vec<FaultAt> = kept().filter_map(|piece| if let Piece::At(at) = piece { Some(at) } else { None }).collect();
         let mut required: BTreeMap<FaultKind, u32> = BTreeMap::new();
-        for one in &at {
+        // A bulk load may end the phase before a fault is due.
+        for one in at.iter().filter(|_| scenario.traffic.bulk.is_none()) {
             *required.entry(one.kind).or_default() += 1;
         }
         let mut when = scenario.faults.when;
@@ -95,6 +96,7 @@ fn fault_at(fault: &PlannedFault) -> FaultAt {
     FaultAt {
         kind: fault.kind,
         at: Span::from_millis(fault.at_ms),
+        every: None,
         lasts: Span::from_millis(fault.lasts_ms),
         delay,
         packets,

@@ -1,0 +1,83 @@
+//! The start and end of a run's orders: the arrivals, and the bulk load if there is one.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+
+use super::RunProblems;
+use crate::cluster::Cluster;
+use crate::limits;
+use crate::proto::admin::NodeRole;
+use crate::scenario::Scenario;
+use crate::traffic::bulk::BulkLoad;
+use crate::traffic::{self, Workload};
+
+pub(super) struct Load {
+    arrivals: JoinHandle<()>,
+    bulk: Option<(Arc<BulkLoad>, JoinHandle<()>)>,
+    is_bulk_done: watch::Sender<bool>,
+}
+
+impl Load {
+    pub(super) fn start(market: &Arc<Workload>, cluster: &Arc<Cluster>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+        let is_bulk_done = watch::Sender::new(false);
+        let bulk = BulkLoad::new(market, scenario, seed, epoch_ms).map(Arc::new).map(|load| {
+            let task = tokio::spawn(run_bulk(Arc::clone(&load), Arc::clone(cluster), is_bulk_done.clone()));
+            (load, task)
+        });
+        let (market, scenario) = (Arc::clone(market), scenario.clone());
+        let arrivals = tokio::spawn(async move { traffic::run_arrivals(&market, &scenario, seed, epoch_ms).await });
+        Self { arrivals, bulk, is_bulk_done }
+    }
+
+    /// Never returns in a run without a bulk load.
+    pub(super) async fn wait_bulk_done(&self) {
+        drop(self.is_bulk_done.subscribe().wait_for(|is_done| *is_done).await);
+    }
+
+    /// Returns when the last buyer has arrived. Must be called when the fault phase is over.
+    pub(super) async fn finish(self, settle: Duration, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        let Some((load, task)) = self.bulk else { return self.arrivals.await.context("the arrival task panicked") };
+        load.stop();
+        // The arrivals are planned for the longest possible fault phase.
+        join_or_cancel(self.arrivals, settle).await.context("the arrival task panicked")?;
+        if !join_or_cancel(task, limits::FINISH_DEADLINE).await.context("the bulk load panicked")? {
+            let waited_s = limits::FINISH_DEADLINE.as_secs();
+            aftermath.problems.push(format!("batches were still waiting for a response {waited_s} s after the heal"));
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether the task finished in time. It has ended either way.
+async fn join_or_cancel(mut task: JoinHandle<()>, within: Duration) -> anyhow::Result<bool> {
+    if let Ok(joined) = timeout(within, &mut task).await {
+        return Ok(joined.map(|()| true)?);
+    }
+    task.abort();
+    Ok(task.await.is_ok())
+}
+
+async fn run_bulk(load: Arc<BulkLoad>, cluster: Arc<Cluster>, is_done: watch::Sender<bool>) {
+    tokio::select! {
+        () = load.run() => {}
+        never = follow_leader(&load, &cluster) => match never {},
+    }
+    is_done.send_replace(true);
+}
+
+/// Directs the batches to the leader, which saves a follower the work of forwarding them.
+async fn follow_leader(load: &BulkLoad, cluster: &Cluster) -> Infallible {
+    loop {
+        let leaders = cluster.statuses().await.into_iter().filter(|(_, status)| status.role() == NodeRole::Leader);
+        if let Some((node, _)) = leaders.max_by_key(|(_, status)| status.term) {
+            load.prefer(node);
+        }
+        sleep(limits::STATUS_INTERVAL).await;
+    }
+}

@@ -1,0 +1,210 @@
+//! The bulk load: a fixed number of orders, placed and paid as fast as the cluster takes them.
+//!
+//! It is closed-loop. Each sender places a batch of orders, then records their payments, and
+//! retries every command with the same id and body until its outcome is known. The history and the
+//! provider's books get the same records as for any buyer, so every check applies.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+
+use futures_util::future::try_join_all;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use super::Workload;
+use super::charge::payment_name;
+use super::retry::{Backoff, is_known};
+use crate::client::{BatchCall, CallResult, Gateway};
+use crate::history::{HistoryClosed, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::scenario::{Bulk, Scenario};
+
+/// Keeps the random streams of batches apart from those of buyers.
+const FIRST_STREAM: u64 = 1 << 32;
+
+pub(crate) struct BulkLoad {
+    market: Arc<Workload>,
+    scenario: Scenario,
+    bulk: Bulk,
+    seed: u64,
+    epoch_ms: u64,
+    /// The first order that no sender has taken.
+    next: AtomicU32,
+    /// Index of the node that gets each first attempt.
+    first_node: AtomicUsize,
+}
+
+impl BulkLoad {
+    /// Returns `None` if the scenario has no bulk load.
+    pub(crate) fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
+        let (bulk, market) = (scenario.traffic.bulk.clone()?, Arc::clone(market));
+        Some(Self { market, scenario: scenario.clone(), bulk, seed, epoch_ms, next: 0.into(), first_node: 0.into() })
+    }
+
+    /// Sends further batches to this node first.
+    pub(crate) fn prefer(&self, node: u16) {
+        let index = self.market.client.node_ids().position(|id| id == node);
+        self.first_node.store(index.unwrap_or_default(), Ordering::Relaxed);
+    }
+
+    /// Starts no further batch. Orders that were sent are still paid.
+    pub(crate) fn stop(&self) {
+        self.next.store(self.bulk.orders, Ordering::Relaxed);
+    }
+
+    /// Returns when every command has a known outcome.
+    pub(crate) async fn run(&self) {
+        let sender = |_| async {
+            let session = self.market.provider.session();
+            while let Some(numbers) = self.take_batch() {
+                self.buy(session, numbers).await?;
+            }
+            Ok(())
+        };
+        self.market.note_closed(try_join_all((0..self.bulk.senders).map(sender)).await.map(drop));
+    }
+
+    fn take_batch(&self) -> Option<Range<u32>> {
+        let Bulk { orders, batch, .. } = self.bulk;
+        let first = self.next.fetch_add(batch, Ordering::Relaxed);
+        (first < orders).then(|| first..orders.min(first + batch))
+    }
+
+    /// The ids are UUIDs of version 7, with the order's number as their counter.
+    fn orders(&self, numbers: Range<u32>) -> Vec<Request> {
+        let (traffic, prefix) = (&self.scenario.traffic, self.scenario.cluster.account_prefix());
+        let series = self.bulk.series.as_bytes().try_into().expect("checked: three characters");
+        let now_ms = self.epoch_ms + self.market.client.recorder().now_ns() / 1_000_000;
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
+        rng.set_stream(FIRST_STREAM + u64::from(numbers.start));
+        let order = |number: u32| {
+            // The version and the variant overwrite parts of the first three bytes.
+            let mut tail = [0; 10];
+            tail[3..7].copy_from_slice(&number.to_be_bytes());
+            rng.fill(&mut tail[7..]);
+            Request::PlaceOrder {
+                order: uuid::Builder::from_unix_timestamp_millis(now_ms, &tail).into_uuid().into_bytes(),
+                account: ecow::eco_format!("{prefix}{}", rng.random_range(0..traffic.accounts)),
+                series,
+                quantity: rng.random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max),
+            }
+        };
+        numbers.map(order).collect()
+    }
+
+    async fn buy(&self, session: u32, numbers: Range<u32>) -> Result<(), HistoryClosed> {
+        let (recorder, gauges) = (self.market.client.recorder(), &self.market.gauges);
+        let face_value_idr = i64::from(self.scenario.traffic.series[0].face_value_idr);
+        let mut payments = Vec::with_capacity(numbers.len());
+        self.until_known(session, self.orders(numbers), |request, outcome| {
+            if let (&Request::PlaceOrder { order, quantity, .. }, Outcome::Written(_)) = (request, outcome) {
+                let (payment, amount_idr) =
+                    (payment_name(Gateway::Midtrans, session, 1, order), i64::from(quantity) * face_value_idr);
+                payments.push(Request::RecordPayment { payment, order, amount_idr, details: None });
+            }
+        })
+        .await?;
+        gauges.placed.fetch_add(payments.len() as u64, Ordering::Relaxed);
+        let at_ns = recorder.now_ns();
+        for charge in payments.iter().filter_map(|payment| booking(payment, at_ns, ProviderStep::ChargeAccepted)) {
+            recorder.record(charge)?;
+        }
+        self.until_known(session, payments, |_, outcome| {
+            if matches!(outcome, Outcome::Written(it) if it.answer.payment_outcome() == Some(PaymentOutcome::Applied)) {
+                gauges.issued.fetch_add(1, Ordering::Relaxed);
+            }
+        })
+        .await
+    }
+
+    /// Sends the requests without a known outcome to each node in turn, until none is left.
+    async fn until_known(
+        &self,
+        session: u32,
+        requests: Vec<Request>,
+        mut on_known: impl FnMut(&Request, &Outcome),
+    ) -> Result<(), HistoryClosed> {
+        let (market, recorder) = (&*self.market, self.market.client.recorder());
+        let (nodes, intended_ns): (Vec<u16>, _) = (market.client.node_ids().collect(), recorder.now_ns());
+        let mut backoff = Backoff::new(&market.clients, nodes.len(), session);
+        let mut pending = PendingBatch { market, requests };
+        for (nth, &node) in (1..).zip(nodes.iter().cycle().skip(self.first_node.load(Ordering::Relaxed))) {
+            let purpose = if nth == 1 { Purpose::Traffic } else { Purpose::Retry };
+            let call = BatchCall { session, intended_ns, node, purpose, requests: &pending.requests };
+            let sent = |request: &Request, op, at_ns| booking(request, at_ns, ProviderStep::NoticeSent { nth, op });
+            let results = market.client.send_batch(call, sent).await?;
+            let (at_ns, mut failure) = (recorder.now_ns(), None);
+            for (request, (op, outcome)) in std::mem::take(&mut pending.requests).into_iter().zip(results) {
+                let answered = ProviderStep::NoticeAnswered { nth, op, accepted: matches!(outcome, Outcome::Written(_)) };
+                booking(&request, at_ns, answered).map_or(Ok(()), |record| recorder.record(record))?;
+                if is_known(&outcome) {
+                    on_known(&request, &outcome);
+                } else {
+                    market.gauges.unknown.fetch_add(matches!(outcome, Outcome::Unknown { .. }).into(), Ordering::Relaxed);
+                    pending.requests.push(request);
+                    failure = Some(CallResult::Sent(op, outcome));
+                }
+            }
+            let Some(failure) = failure else { break };
+            tokio::time::sleep(backoff.after(&failure)).await;
+        }
+        Ok(())
+    }
+}
+
+/// The entry in the provider's books, if the request is a payment.
+fn booking(request: &Request, at_ns: u64, step: ProviderStep) -> Option<Record> {
+    let Request::RecordPayment { payment, order, amount_idr, .. } = request else { return None };
+    Some(Record::Provider(ProviderEvent { at_ns, payment: payment.clone(), order: *order, amount_idr: *amount_idr, step }))
+}
+
+/// Requests without a known outcome. If their sender is cancelled, they are looked up after the heal.
+struct PendingBatch<'a> {
+    market: &'a Workload,
+    requests: Vec<Request>,
+}
+
+impl Drop for PendingBatch<'_> {
+    fn drop(&mut self) {
+        self.market.left_unknown.lock().append(&mut self.requests);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::traffic::tests::{Recorded, UNUSED_PORT, test_workload};
+
+    fn registration(market: &Arc<Workload>) -> BulkLoad {
+        BulkLoad::new(market, &Scenario::load("casn2024-full").unwrap().0, 1, 0).unwrap()
+    }
+
+    #[tokio::test]
+    async fn batches_cover_every_applicant_once() {
+        let (market, _history) = test_workload(&[UNUSED_PORT], |_| {});
+        let load = registration(&market);
+        assert!(std::iter::from_fn(|| load.take_batch()).flatten().eq(0..3_963_832));
+    }
+
+    #[tokio::test]
+    async fn retry_repeats_the_batch_and_cancelling_leaves_it_unknown() {
+        // Accepts connections and never responds.
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port(), UNUSED_PORT], |_| {});
+        let load = registration(&market);
+        load.prefer(2);
+        let mut buying = Box::pin(load.buy(1, 0..2));
+        while market.client.recorder().ops_so_far() < 4 {
+            assert!(futures_util::poll!(&mut buying).is_pending());
+            tokio::task::yield_now().await;
+        }
+        drop(buying);
+        drop((load, silent));
+        let left = market.left_unknown.lock().clone();
+        let Recorded { invokes, outcomes, provider } = recorded.read(market).await;
+        assert!(invokes.iter().map(|call| &call.request).eq(left.iter().chain(&left)));
+        assert_eq!(invokes.iter().map(|call| (call.node, call.batch)).collect::<Vec<_>>(), [(2, 1), (2, 1), (1, 3), (1, 3)]);
+        assert!(matches!(outcomes[..], [_, _, Outcome::Unknown { .. }, Outcome::Unknown { .. }]), "{outcomes:?}");
+        assert!(provider.is_empty(), "an order is not paid before it is acknowledged");
+    }
+}

@@ -1,0 +1,55 @@
+//! `traffic.bulk`: small versions of the scenario `casn2024-full`.
+
+use std::fs;
+use std::process::Command;
+
+use stampede_chaos::checks::verdict::{Objectives, Ruling, Verdict};
+use stampede_chaos::scenario::{Scenario, Span};
+
+use crate::support::{TOOL, exclusive, node_program};
+
+/// Returns the verdict, and what the tool printed.
+fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
+    let _machine = exclusive();
+    node_program();
+    let (mut scenario, _) = Scenario::load("casn2024-full").unwrap();
+    let bulk = scenario.traffic.bulk.as_mut().unwrap();
+    // Small batches make the load outlast the warm-up. No machine meets this objective.
+    (bulk.orders, bulk.batch, bulk.senders, bulk.within) = (orders, 4, 2, Span::from_millis(1));
+    (scenario.phases.warm_up, scenario.phases.settle) = (Span::from_millis(1_000), Span::from_millis(1_000));
+    // With the default timeouts, unoptimised nodes hold one election after another.
+    scenario.cluster.config = "raft = { election_timeout_min = '400ms', election_timeout_max = '800ms' }".parse().unwrap();
+    scenario.required.faults.retain(|kind, _| kind.role() == "leader");
+    change(&mut scenario);
+
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap()).unwrap();
+    let arguments = ["run", "small.toml", "--seed", "1", "--out", "run"];
+    let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
+    let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+    let verdict = fs::read(folder.path().join("run/verdict.json")).expect(&printed);
+    (serde_json::from_slice(&verdict).unwrap(), printed)
+}
+
+#[test]
+fn every_order_is_issued_once_and_the_kills_end_with_the_last() {
+    let (verdict, printed) = drill(2_003, |_| {});
+    assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{printed}");
+    assert!(verdict.narrowed.is_empty() && verdict.leader_kills > 0, "{printed}");
+    assert!(verdict.calls.unknown + verdict.calls.not_done > 0, "{printed}");
+    let bulk = verdict.bulk.unwrap();
+    assert_eq!(bulk.issued, 2_003);
+    assert!(verdict.fault_times.len() as u64 <= bulk.took_ms / 10_000 + 1, "{printed}");
+    assert!(printed.contains(&format!("bulk    {bulk}")), "{printed}");
+}
+
+#[test]
+fn load_that_outlasts_the_fault_phase_is_inconclusive() {
+    let (verdict, printed) = drill(3_963_832, |scenario| {
+        scenario.phases.faults = Span::from_millis(1_000);
+        scenario.faults.at.truncate(1);
+        scenario.cluster.tls = true;
+    });
+    assert_eq!(verdict.safety_text(), "inconclusive: V28", "{printed}");
+    assert!(verdict.bulk.unwrap().issued > 0 && printed.contains("raise phases.faults"), "{printed}");
+}
