@@ -19,6 +19,8 @@ use crate::support::{machine, process, settings};
 
 /// PostgreSQL refuses to run as root, so root runs it as this user and group.
 const NOBODY: u32 = 65_534;
+/// A standby refuses to start with fewer connections than `initdb` had.
+const SPARE_CONNECTIONS: usize = 100;
 const SERVERS: [&str; 3] = ["primary", "standby1", "standby2"];
 const SETTINGS: [&str; 14] = [
     "listen_addresses=127.0.0.1",
@@ -84,7 +86,7 @@ impl Postgres {
         let log = File::create(&log_path)?;
         let with_log = |error| BenchError::failed("starting PostgreSQL", format!("{error}\n{}", process::log_tail(&log_path)));
         for (server, name) in SERVERS.into_iter().enumerate() {
-            let (port, connections) = (postgres.ports[server].to_string(), (callers + 10).to_string());
+            let (port, connections) = (postgres.ports[server].to_string(), (callers + SPARE_CONNECTIONS).to_string());
             let mut command = postgres.as_owner(program("postgres"), &["-D", name, "-p", &port, "-N", &connections]);
             command.arg(format!("--primary_conninfo={} application_name={name}", postgres.address(0)));
             command.args(SETTINGS.map(|setting| format!("--{setting}")));

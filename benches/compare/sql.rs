@@ -8,14 +8,14 @@ use super::loads::{Kind, Load};
 pub const SCHEMA: &str = r#"
     CREATE TABLE orders (
         order_id uuid PRIMARY KEY, amount_idr bigint, first_serial bigint, quantity integer,
-        account_id text, paid_by text
+        is_issued boolean DEFAULT false, account_id text, paid_by text
     ) WITH (fillfactor = 35);
     CREATE TABLE payments (payment_id text COLLATE "C" PRIMARY KEY, order_id uuid, amount_idr bigint);
     CREATE SEQUENCE serials INCREMENT 2 CACHE 1000"#;
 
 /// Orders with a serial of their own, up to the number of payments.
 pub const COUNT_ISSUED: &str =
-    "SELECT least(count(DISTINCT first_serial), (SELECT count(*) FROM payments)) FROM orders WHERE paid_by IS NOT NULL";
+    "SELECT least(count(DISTINCT first_serial), (SELECT count(*) FROM payments)) FROM orders WHERE is_issued";
 
 fn ordered_id(number: &str) -> String {
     format!("encode(int8send(0) || int8send({number}), 'hex')")
@@ -44,8 +44,8 @@ INSERT INTO orders (order_id, amount_idr, quantity, account_id)
 WITH paid AS (
     INSERT INTO payments SELECT {payment_id}, {order_id}::uuid, 20000 {rows} ON CONFLICT DO NOTHING RETURNING *
 )
-UPDATE orders SET paid_by = paid.payment_id, first_serial = nextval('serials') FROM paid
-    WHERE orders.order_id = paid.order_id AND orders.amount_idr = paid.amount_idr AND paid_by IS NULL
+UPDATE orders SET is_issued = true, paid_by = paid.payment_id, first_serial = nextval('serials') FROM paid
+    WHERE orders.order_id = paid.order_id AND orders.amount_idr = paid.amount_idr AND NOT is_issued
     RETURNING first_serial;
 "
     )
@@ -56,7 +56,7 @@ pub fn read_script(first: u64, last: u64) -> String {
     let order_id = ordered_id(":number");
     format!(
         r"\set number random({first}, {last})
-SELECT * FROM orders WHERE order_id = {order_id}::uuid AND paid_by IS NOT NULL \gset
+SELECT * FROM orders WHERE order_id = {order_id}::uuid AND is_issued \gset
 "
     )
 }

@@ -13,7 +13,7 @@ use crate::support::{machine, process};
 
 /// Orders that reads pick from. Every system holds them in memory.
 const READ_ORDERS: u64 = 2_000;
-const WAIT_MAX: Duration = Duration::from_secs(60);
+const WAIT_MAX: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(25);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
