@@ -121,5 +121,6 @@ pub const SCRUB_START_DELAY: Duration = Duration::from_secs(5 * 60);
 pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
-/// Files in one snapshot. At 128 MiB each, this is far more than any ledger needs.
-pub const SNAPSHOT_FILES_MAX: usize = 10_000;
+/// Files in one snapshot. At 32 to 128 MiB each, that is well over a terabyte, and the manifest
+/// stays below 3 MiB.
+pub const SNAPSHOT_FILES_MAX: usize = 50_000;

@@ -77,7 +77,12 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
         found = cluster.leader().filter(|leader| {
             let [applied, snapshot, purged] = ["stampede_raft_applied_index", "stampede_raft_snapshot_index", PURGED]
                 .map(|name| cluster.metric(*leader, name).unwrap_or(0));
-            purged >= SNAPSHOT_AFTER && purged == snapshot && applied < snapshot + SNAPSHOT_AFTER
+            // A node may take its next snapshot early, but not before half of the limit.
+            let is_next_far = applied < snapshot + SNAPSHOT_AFTER / 2;
+            if !is_next_far {
+                place_orders(cluster.client_address(*leader), 10);
+            }
+            purged >= SNAPSHOT_AFTER && purged == snapshot && is_next_far
         });
         found.is_some()
     });

@@ -104,7 +104,7 @@ sections! {
         /// this, for requests in flight.
         /// If wrong: if too small, a large ledger is read from disk more often, and throughput
         /// falls. If too large, the node is killed for lack of memory.
-        storage_memory: Size = bytes(256 * MIB, 32 * MIB, 64 * GIB);
+        storage_memory: Size = bytes(limits::STORAGE_MEMORY_BYTES as u64, 32 * MIB, 64 * GIB);
         /// Time limit for a graceful shutdown: transferring leadership, completing in-flight
         /// requests and flushing the stores.
         /// If wrong: if too short, in-flight requests end with an unknown outcome. If longer than

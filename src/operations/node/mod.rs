@@ -51,7 +51,7 @@ use crate::domain::{KeyCheck, LedgerView as _};
 use crate::limits::{MEMBER_CONTACT_TIMEOUT, STATUS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
 use crate::proto::storage::{AddressChange, MemberNode};
 use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
+use crate::storage::{DataDir, LedgerStore as _, MemoryBudget, RocksLog, StorageError};
 use crate::transport::gateways;
 use crate::transport::peers::DialOverrides;
 use crate::transport::peers::contact::{self, ConfiguredMembers};
@@ -190,8 +190,9 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
     let started = std::time::Instant::now();
     let (data, at) = join::resolve_identity(config, join, &key_checks, &dialer).await?;
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
-    let opened = data.clone();
-    let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
+    let (opened, memory) =
+        (data.clone(), MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX)));
+    let stores = tokio::task::spawn_blocking(move || opened.open_stores_with_memory(memory)).await;
     let stores = stores.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))?;
     let (log, ledger) = stores.map_err(|error| fatal::of_storage(&error))?;
     let NodeIdentity { node_id, cluster_id, .. } = data.identity();
