@@ -23,6 +23,15 @@ pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
 pub const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
 /// Bytes in one line of an audit export, which has the record both in hexadecimal and decoded.
 pub const AUDIT_LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// Audit records that a verification replays in one apply: a few thousand commands, so that the
+/// cost of an apply does not matter.
+pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
+/// The buffer of a verification's external sort. Only one is in use at a time.
+pub const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
+/// Sorted runs at which they are merged into one. Each has an open file and an index in memory.
+pub const VERIFY_SORT_RUNS_MAX: usize = 128;
+/// Violations that a verification on disk reports. One fault may affect every record.
+pub const VERIFY_VIOLATIONS_MAX: usize = 10_000;
 
 // Health
 

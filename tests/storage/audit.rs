@@ -32,7 +32,7 @@ async fn ledger_in(dir: &Path, seed: u64, count: u64) -> RocksLedger {
 }
 
 /// Runs `change` on the RocksDB of the only generation.
-fn in_the_database(dir: &Path, change: impl FnOnce(&DB)) {
+pub(crate) fn in_the_database(dir: &Path, change: impl FnOnce(&DB)) {
     let database = DB::open(&Options::default(), dir.join("ledger/1")).unwrap();
     change(&database);
 }

@@ -18,4 +18,5 @@ mod snapshot_reuse;
 mod start;
 mod strict;
 mod support;
+mod verifier;
 mod write_behind;

@@ -113,7 +113,7 @@ backup:
   keepLast: 4
   keepWithin: 30d
   deadlineSeconds: 14400
-  # Verifying holds the whole ledger in memory, and a copy of it on the pod's ephemeral storage.
+  # Verifying needs up to 1 GiB of memory, and 2.5 times the backup in ephemeral storage.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
 

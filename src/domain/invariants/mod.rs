@@ -4,11 +4,12 @@
 //! Only [`contradictions`] uses the stored totals instead. Five predicates compare two states
 //! ([`order_transition_is_valid`], [`payment_never_changed`], [`refund_only_settled`],
 //! [`stamping_never_changed`], [`policy_never_changed`]). The rest check one state, and
-//! [`violations`] runs them all. To check a ledger on disk, load its scan into a [`MemoryLedger`].
+//! [`violations`] runs them all. [`violations_in`] does so for any [`Tables`], in bounded memory.
 //!
 //! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
 //! responses, are checked by the drills.
 
+mod findings;
 mod money;
 mod payments;
 mod refunds;
@@ -17,6 +18,8 @@ mod serials;
 mod stampings;
 mod stock;
 mod sums;
+mod sweep;
+mod tables;
 mod totals;
 mod transitions;
 
@@ -28,6 +31,7 @@ pub use serials::{no_serial_twice, serials_within_their_series};
 pub use stampings::{stamping_never_changed, stampings_are_consistent};
 pub use stock::stock_adds_up;
 pub use sums::{Contradiction, contradictions};
+pub use tables::{Rows, Tables};
 pub use totals::totals_match_records;
 pub use transitions::order_transition_is_valid;
 
@@ -89,21 +93,23 @@ pub enum Violation {
 /// Runs every single-state predicate, on each drill ledger too. Empty if all hold.
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
-    [
-        no_serial_twice(ledger),
-        serials_within_their_series(ledger),
-        stock_adds_up(ledger),
-        money_adds_up(ledger),
-        each_order_is_priced_and_paid_exactly(ledger),
-        each_payment_counts_once(ledger),
-        issued_or_refunded_never_both(ledger),
-        reversals_and_corrections_add_up(ledger),
-        policy_versions_are_consecutive(ledger),
-        stampings_are_consistent(ledger),
-        totals_match_records(ledger),
-        ledger.all_drills().flat_map(|(_, drill)| violations(drill)).collect(),
-    ]
-    .concat()
+    let Ok(mut found) = violations_in(ledger, usize::MAX);
+    found.extend(ledger.all_drills().flat_map(|(_, drill)| violations(drill)));
+    found
+}
+
+/// Runs every single-state predicate on one ledger, and returns the first `kept_max` violations of
+/// each.
+///
+/// # Errors
+/// The ledger could not be read.
+pub fn violations_in<T: Tables>(tables: &T, kept_max: usize) -> Result<Vec<Violation>, T::Error> {
+    Ok(sweep::run(tables, kept_max)?.all())
+}
+
+fn found_by(predicate: findings::Predicate, ledger: &MemoryLedger) -> Vec<Violation> {
+    let Ok(findings) = sweep::run(ledger, usize::MAX);
+    findings.of(predicate)
 }
 
 /// A small ledger with an order in every state, made by the commands, for the predicates' own
@@ -190,6 +196,17 @@ mod tests {
     #[test]
     fn ledger_built_by_commands_has_no_violations() {
         assert_eq!(violations(&fixture::clean()), []);
+    }
+
+    #[test]
+    fn records_of_missing_orders_are_reported_up_to_the_limit() {
+        let records = fixture::clean().into_changes().into_iter();
+        let ledger: MemoryLedger = records.filter(|record| !matches!(record, crate::domain::Change::Order(_))).collect();
+        for (kept_max, expected) in [(usize::MAX, 3), (2, 2)] {
+            let Ok(found) = violations_in(&ledger, kept_max);
+            assert_eq!(found.iter().filter(|it| matches!(it, Violation::AppliedWithoutIssue { .. })).count(), expected);
+            assert!(found.iter().any(|it| matches!(it, Violation::StampMisplaced { .. })), "{found:?}");
+        }
     }
 
     #[test]

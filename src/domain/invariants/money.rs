@@ -1,22 +1,17 @@
 //! Money invariants: received + lost = issued value + fees + held + refund due + refunded +
 //! reversed, and a payment pays for at most one order, once.
 
-use std::collections::BTreeMap;
-
-use super::Violation;
+use super::findings::Predicate;
+use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{OrderId, PaymentName, Rupiah};
 use crate::domain::order::Order;
-use crate::domain::payment::{Payment, PaymentOutcome, Undone};
+use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
+use crate::domain::refund::Refund;
+use crate::domain::series::Series;
 
 pub(super) fn idr(amount: Rupiah) -> u128 {
     amount.as_idr().into()
-}
-
-/// The payment that issued `order`, unless it was corrected: its id may then name another one.
-pub(super) fn issuing_payment<'a>(ledger: &'a MemoryLedger, order: &Order) -> Option<&'a Payment> {
-    let issue = order.issue()?;
-    ledger.peek_payment(&issue.paid_by).filter(|_| ledger.peek_correction(issue.place).is_none())
 }
 
 /// The sums of money, each from the records that hold it.
@@ -34,87 +29,92 @@ pub(super) struct MoneySums {
 }
 
 impl MoneySums {
-    pub(super) fn of(ledger: &MemoryLedger) -> Self {
-        let mut sums = Self { lost: ledger.all_corrections().map(|correction| idr(correction.loss)).sum(), ..Self::default() };
-        for payment in ledger.all_payments() {
-            sums.received += idr(payment.amount);
-            sums.reversed += idr(payment.withdrawn());
-            sums.lost += idr(payment.lost);
+    pub(super) fn add_correction(&mut self, correction: &Correction) {
+        self.lost += idr(correction.loss);
+    }
+
+    pub(super) fn add_payment(&mut self, payment: &Payment) {
+        self.received += idr(payment.amount);
+        self.reversed += idr(payment.withdrawn());
+        self.lost += idr(payment.lost);
+    }
+
+    pub(super) fn add_refund(&mut self, refund: &Refund) {
+        *if refund.settled.is_none() { &mut self.refund_due } else { &mut self.refunded } += idr(refund.amount);
+        self.refunded += idr(refund.returned);
+    }
+
+    /// `refund` is that of the issuing payment.
+    pub(super) fn add_order(&mut self, order: &Order, issuing: Option<&Payment>, refund: Option<&Refund>) {
+        if order.issue().is_none() {
+            return;
         }
-        for refund in ledger.all_refunds() {
-            *if refund.settled.is_none() { &mut sums.refund_due } else { &mut sums.refunded } += idr(refund.amount);
-            sums.refunded += idr(refund.returned);
-        }
-        for order in ledger.all_orders().filter(|order| order.issue().is_some()) {
-            let valid = idr(order.amount) * u128::from(order.valid_stamps()) / u128::from(order.quantity.get());
-            let void = idr(order.amount).saturating_sub(valid);
-            sums.issued_value += valid;
-            sums.voided_value += void;
-            // The seller keeps the fee and the price of void stamps, as far as they did not go
-            // back.
-            let Some(payment) = issuing_payment(ledger, order) else { continue };
-            let refund = ledger.peek_refund(&payment.name).map_or(0, |refund| idr(refund.total()));
-            let kept = (idr(payment.fee) + void).saturating_sub(refund + idr(payment.withdrawn()));
-            sums.fees += kept.min(idr(payment.fee));
-            sums.held += kept.saturating_sub(idr(payment.fee));
-        }
-        sums
+        let valid = idr(order.amount) * u128::from(order.valid_stamps()) / u128::from(order.quantity.get());
+        let void = idr(order.amount).saturating_sub(valid);
+        self.issued_value += valid;
+        self.voided_value += void;
+        // The seller keeps the fee and the price of void stamps, as far as they did not go back.
+        let Some(payment) = issuing else { return };
+        let refund = refund.map_or(0, |refund| idr(refund.total()));
+        let kept = (idr(payment.fee) + void).saturating_sub(refund + idr(payment.withdrawn()));
+        self.fees += kept.min(idr(payment.fee));
+        self.held += kept.saturating_sub(idr(payment.fee));
+    }
+
+    pub(super) fn check(&self) -> Option<Violation> {
+        let Self { received, issued_value, fees, held, refund_due, refunded, reversed, lost, .. } = *self;
+        (received + lost != issued_value + fees + held + refund_due + refunded + reversed)
+            .then_some(Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees, reversed, lost })
     }
 }
 
 /// Checks that the money of the payments is all found in the orders, refunds and reversals.
 #[must_use]
 pub fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    let MoneySums { received, issued_value, fees, held, refund_due, refunded, reversed, lost, .. } = MoneySums::of(ledger);
-    if received + lost == issued_value + fees + held + refund_due + refunded + reversed {
-        return Vec::new();
-    }
-    vec![Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees, reversed, lost }]
+    found_by(Predicate::Money, ledger)
 }
 
 /// An order costs its quantity times the face value, and the payment that issued it was exactly
 /// that and its fee.
 #[must_use]
 pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Violation> {
-    let wrong = ledger.all_orders().filter(|order| {
-        let price = ledger.peek_series(order.series).map(|series| idr(series.face_value) * u128::from(order.quantity.get()));
-        let is_paid = |payment: &Payment| idr(payment.amount) == idr(order.amount) + idr(payment.fee);
-        price != Some(idr(order.amount)) || !issuing_payment(ledger, order).is_none_or(is_paid)
-    });
-    wrong.map(|order| Violation::AmountWrong { order: order.id }).collect()
+    found_by(Predicate::Prices, ledger)
+}
+
+pub(super) fn check_price(order: &Order, series: Option<&Series>, issuing: Option<&Payment>) -> Option<Violation> {
+    let price = series.map(|series| idr(series.face_value) * u128::from(order.quantity.get()));
+    let is_paid = |payment: &Payment| idr(payment.amount) == idr(order.amount) + idr(payment.fee);
+    (price != Some(idr(order.amount)) || !issuing.is_none_or(is_paid)).then_some(Violation::AmountWrong { order: order.id })
 }
 
 /// Issued orders and applied payments match one to one, and agree on the stamps.
 #[must_use]
 pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
-    let mut found = Vec::new();
-    for order in ledger.all_orders() {
-        let Some(issue) = order.issue() else { continue };
-        let is_its = |paid: OrderId, outcome: &PaymentOutcome| {
-            paid == order.id && order.serials().map(PaymentOutcome::Applied).as_ref() == Some(outcome)
-        };
-        let applied = match ledger.peek_correction(issue.place) {
-            Some(correction) => matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome)),
-            None => ledger.peek_payment(&issue.paid_by).is_some_and(|payment| is_its(payment.order, &payment.outcome)),
-        };
-        if !applied {
-            found.push(Violation::IssuedWithoutPayment { order: order.id });
-        }
+    found_by(Predicate::PaymentsCountOnce, ledger)
+}
+
+pub(super) fn check_issue(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<Violation> {
+    let applied = PaymentOutcome::Applied(order.serials()?);
+    let is_its = |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
+    let is_paid = match correction {
+        Some(correction) => matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome)),
+        None => issuing.is_some_and(|payment| is_its(payment.order, &payment.outcome)),
+    };
+    (!is_paid).then_some(Violation::IssuedWithoutPayment { order: order.id })
+}
+
+/// `last_applied` is the previous payment that was applied to the same order, and is updated.
+pub(super) fn check_applied(
+    payment: &Payment,
+    order: Option<&Order>,
+    last_applied: &mut Option<PaymentName>,
+) -> Option<Violation> {
+    let PaymentOutcome::Applied(_) = payment.outcome else { return None };
+    if let Some(first) = last_applied.replace(payment.name.clone()) {
+        return Some(Violation::PaymentCountedTwice { order: payment.order, first, second: payment.name.clone() });
     }
-    let mut applied_to: BTreeMap<OrderId, &PaymentName> = BTreeMap::new();
-    for payment in ledger.all_payments() {
-        let PaymentOutcome::Applied(_) = payment.outcome else { continue };
-        let order = payment.order;
-        if let Some(first) = applied_to.insert(order, &payment.name) {
-            let (first, second) = (first.clone(), payment.name.clone());
-            found.push(Violation::PaymentCountedTwice { order, first, second });
-            continue;
-        }
-        if ledger.peek_order(order).is_none_or(|order| order.issue().is_none()) {
-            found.push(Violation::AppliedWithoutIssue { payment: payment.name.clone(), order });
-        }
-    }
-    found
+    let has_stamps = order.and_then(Order::issue).is_some();
+    (!has_stamps).then(|| Violation::AppliedWithoutIssue { payment: payment.name.clone(), order: payment.order })
 }
 
 #[cfg(test)]

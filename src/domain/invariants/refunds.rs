@@ -1,11 +1,12 @@
 //! Refund and policy invariants. Every payment has either the stamps of an issued order or a
 //! refund, never both, and neither only if it was reversed. A refund changes only by being paid.
 
-use super::Violation;
+use super::findings::Predicate;
 use super::money::idr;
+use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::Place;
-use crate::domain::order::OrderState;
+use crate::domain::order::{Order, OrderState};
 use crate::domain::payment::{Payment, PaymentOutcome};
 use crate::domain::policy::{Policy, PolicyTerms};
 use crate::domain::refund::{Refund, RefundReason};
@@ -13,20 +14,26 @@ use crate::domain::refund::{Refund, RefundReason};
 /// Checks every payment against its refund, and every refund against its payment.
 #[must_use]
 pub fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
-    let conflicts = ledger.all_payments().filter_map(|payment| {
-        let conflict = conflict(ledger, payment, ledger.peek_refund(&payment.name))?;
-        Some(Violation::RefundMisplaced { payment: payment.name.clone(), conflict })
-    });
-    let strays = ledger.all_refunds().filter(|refund| ledger.peek_payment(&refund.payment).is_none());
-    let strays = strays.map(|refund| {
-        let conflict = "has a refund but was never recorded";
-        Violation::RefundMisplaced { payment: refund.payment.clone(), conflict }
-    });
-    conflicts.chain(strays).collect()
+    found_by(Predicate::Refunds, ledger)
 }
 
-fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -> Option<&'static str> {
-    let voided = ledger.peek_order(payment.order).and_then(|order| match order.state {
+pub(super) fn check_payment(
+    policies: &[Policy],
+    payment: &Payment,
+    refund: Option<&Refund>,
+    order: Option<&Order>,
+) -> Option<Violation> {
+    let conflict = conflict(policies, payment, refund, order)?;
+    Some(Violation::RefundMisplaced { payment: payment.name.clone(), conflict })
+}
+
+pub(super) fn check_refund(refund: &Refund, payment: Option<&Payment>) -> Option<Violation> {
+    let conflict = "has a refund but was never recorded";
+    payment.is_none().then(|| Violation::RefundMisplaced { payment: refund.payment.clone(), conflict })
+}
+
+fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, order: Option<&Order>) -> Option<&'static str> {
+    let voided = order.and_then(|order| match order.state {
         OrderState::Voided { place, .. } => Some(place),
         _ => None,
     });
@@ -35,7 +42,7 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -
         (PaymentOutcome::Applied(_), None, None) => None,
         (PaymentOutcome::Applied(_), None, Some(void)) => {
             let is_by_reversal = payment.reversals.iter().any(|reversal| reversal.place == void);
-            let is_owed = !is_by_reversal && owed_by_void(ledger, payment, RefundReason::Void, void) > 0;
+            let is_owed = !is_by_reversal && owed_by_void(policies, payment, RefundReason::Void, void) > 0;
             is_owed.then_some("was applied and its order is voided, but it has no refund")
         }
         (PaymentOutcome::Applied(_), Some(refund), _)
@@ -44,7 +51,7 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -
             Some("was applied, but has a refund that is not from a void")
         }
         (PaymentOutcome::Applied(_), Some(_), None) => Some("has both issued stamps and a refund"),
-        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => void_conflict(ledger, payment, refund, void),
+        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => void_conflict(policies, payment, refund, void),
         (_, None, _) => Some("issued nothing, but has no refund"),
         (outcome, Some(refund), _) if RefundReason::of(outcome) != Some(refund.reason) => {
             Some("has a refund with the wrong reason")
@@ -57,34 +64,38 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -
 
 /// Recomputes the refund under the policy in force at the void, and checks that the policy allowed
 /// the void.
-fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
-    if idr(refund.total()) != owed_by_void(ledger, payment, refund.reason, void) {
+fn void_conflict(policies: &[Policy], payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
+    if idr(refund.total()) != owed_by_void(policies, payment, refund.reason, void) {
         return Some("has a refund that differs from the policy's amount");
     }
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
     // A void at the last instant of the window is in time.
-    (refund.reason == RefundReason::Void && waited_ms > terms_at(ledger, void).void_window_ms())
+    (refund.reason == RefundReason::Void && waited_ms > terms_at(policies, void).void_window_ms())
         .then_some("was voided after its window closed")
 }
 
 /// The share of the payment that a void refunds, less what was reversed before it.
-fn owed_by_void(ledger: &MemoryLedger, payment: &Payment, reason: RefundReason, void: Place) -> u128 {
-    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(ledger, void).void_refund_percent().get());
+fn owed_by_void(policies: &[Policy], payment: &Payment, reason: RefundReason, void: Place) -> u128 {
+    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(policies, void).void_refund_percent().get());
     let share = if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) };
     let earlier = payment.reversals.iter().filter(|reversal| reversal.place <= void);
     share.saturating_sub(earlier.map(|reversal| idr(reversal.amount)).sum())
 }
 
-fn terms_at(ledger: &MemoryLedger, place: Place) -> PolicyTerms {
-    let set_before = ledger.all_policies().filter(|policy| policy.set < place);
+fn terms_at(policies: &[Policy], place: Place) -> PolicyTerms {
+    let set_before = policies.iter().filter(|policy| policy.set < place);
     set_before.max_by_key(|policy| policy.set).map_or(PolicyTerms::INITIAL, |policy| policy.terms)
 }
 
 /// Versions are 1, 2, 3 and so on, each set after the one before.
 #[must_use]
 pub fn policy_versions_are_consecutive(ledger: &MemoryLedger) -> Vec<Violation> {
+    found_by(Predicate::Policies, ledger)
+}
+
+pub(super) fn check_policies(policies: &[Policy]) -> Vec<Violation> {
     let mut before = None;
-    let misplaced = (1..).zip(ledger.all_policies()).filter(|(version, policy)| {
+    let misplaced = (1..).zip(policies).filter(|(version, policy)| {
         let follows = policy.terms.version() == *version && before < Some(policy.set);
         before = Some(policy.set);
         !follows

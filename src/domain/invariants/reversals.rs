@@ -1,31 +1,41 @@
 //! Invariants of reversals and corrections: no more is refunded or charged back than was paid, and
 //! no unused stamp stays valid once its money is gone.
 
-use std::collections::BTreeSet;
-
-use super::Violation;
-use super::money::{idr, issuing_payment};
-use crate::domain::ledger::MemoryLedger;
+use super::findings::{Findings, Predicate};
+use super::money::idr;
+use super::{Tables, Violation, found_by};
+use crate::domain::ledger::{LedgerView as _, MemoryLedger};
 use crate::domain::order::Order;
-use crate::domain::payment::{Payment, ReversalKind};
+use crate::domain::payment::{Correction, Payment, ReversalKind};
+use crate::domain::refund::Refund;
 
 #[must_use]
 pub fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    let mut found = Vec::new();
-    let mut aliases = BTreeSet::new();
-    for payment in ledger.all_payments() {
-        let is_shared = payment.alias_names().any(|alias| ledger.peek_payment(&alias).is_some() || !aliases.insert(alias));
-        let changed = is_shared.then_some("has an alias that names another payment").or_else(|| conflict(ledger, payment));
-        found.extend(changed.map(|changed| Violation::PaymentChanged { payment: payment.name.clone(), changed }));
-    }
-    for order in ledger.all_orders() {
-        found.extend(revocation_conflict(ledger, order).map(|strayed| Violation::OrderStrayed { order: order.id, strayed }));
-    }
-    found
+    found_by(Predicate::Reversals, ledger)
 }
 
-fn conflict(ledger: &MemoryLedger, payment: &Payment) -> Option<&'static str> {
-    let refund = ledger.peek_refund(&payment.name);
+pub(super) fn find_shared_aliases<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+    let mut previous = None;
+    for row in tables.aliases() {
+        let (alias, payment) = row?;
+        if previous.as_ref() == Some(&alias) || tables.view().payment(&alias)?.is_some() {
+            let changed = "has an alias that names another payment";
+            found.add(Predicate::Reversals, [Violation::PaymentChanged { payment, changed }]);
+        }
+        previous = Some(alias);
+    }
+    Ok(())
+}
+
+pub(super) fn check_payment(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> Option<Violation> {
+    conflict(payment, refund, is_corrected).map(|changed| Violation::PaymentChanged { payment: payment.name.clone(), changed })
+}
+
+pub(super) fn check_order(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<Violation> {
+    revocation_conflict(order, issuing, correction).map(|strayed| Violation::OrderStrayed { order: order.id, strayed })
+}
+
+fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> Option<&'static str> {
     let refund_parts: u128 = payment.reversals.iter().map(|reversal| idr(reversal.refund_part)).sum();
     let (returned, paid_out) = refund.map_or((0, 0), |refund| {
         (idr(refund.returned), if refund.settled.is_some() { idr(refund.total()) } else { idr(refund.returned) })
@@ -34,7 +44,7 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment) -> Option<&'static str> {
     let withdrew_from_due =
         |due| payment.reversals.iter().any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount);
     let sum_of = |kind| payment.reversals.iter().filter(|it| it.kind == kind).map(|it| idr(it.amount)).sum::<u128>();
-    if ledger.peek_correction(payment.recorded).is_some() {
+    if is_corrected {
         Some("was corrected, but is still recorded")
     } else if [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().any(|kind| sum_of(kind) > idr(payment.amount)) {
         Some("is reversed by more than its amount")
@@ -47,19 +57,20 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment) -> Option<&'static str> {
     }
 }
 
-fn revocation_conflict(ledger: &MemoryLedger, order: &Order) -> Option<&'static str> {
-    let Some(issue) = order.issue() else { return order.revoked.map(|_| "has revoked stamps, but was never issued") };
+fn revocation_conflict(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<&'static str> {
+    if order.issue().is_none() {
+        return order.revoked.map(|_| "has revoked stamps, but was never issued");
+    }
     let (quantity, revoked) = (u128::from(order.quantity.get()), u128::from(order.revoked_stamps()));
     let unused = quantity.saturating_sub(order.stamped().into());
     let face_value = (idr(order.amount) / quantity).max(1);
-    if let Some(correction) = ledger.peek_correction(issue.place) {
+    if let Some(correction) = correction {
         let is_right = revoked == unused && idr(correction.loss) == (quantity - unused) * face_value;
         return (!is_right).then_some("has a corrected payment, but its unused stamps are not void or its used ones not lost");
     }
     // Reversals after a void have no stamps left to revoke.
     let voided = order.settled().filter(|_| !order.is_issued()).map(|(place, _)| place);
-    let reversals =
-        issuing_payment(ledger, order)?.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
+    let reversals = issuing?.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
     let (money, stamps) = reversals
         .fold((0, 0), |(money, stamps), reversal| (money + idr(reversal.amount), stamps + u128::from(reversal.stamps_voided)));
     (revoked != (money / face_value).min(unused) || revoked != stamps)
@@ -116,6 +127,19 @@ mod tests {
         ledger.absorb(Change::Refund(clean().peek_refund(&payment("p4")).expect("in the fixture").clone()));
         let changed = "has reversals that disagree with its refund";
         assert_eq!(reversals_and_corrections_add_up(&ledger), [Violation::PaymentChanged { payment: payment("p4"), changed }]);
+    }
+
+    #[test]
+    fn alias_that_names_two_payments_is_detected() {
+        for alias in ["x", "p2"] {
+            let mut ledger = clean();
+            for (id, alias) in [("p1", "x"), ("p3", "y"), ("p5", alias)] {
+                let record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();
+                ledger.absorb(Change::Payment(Payment { aliases: vec![payment(alias).payment_id], ..record }));
+            }
+            let changed = "has an alias that names another payment";
+            assert_eq!(violations(&ledger), [Violation::PaymentChanged { payment: payment("p5"), changed }]);
+        }
     }
 
     #[test]

@@ -1,55 +1,64 @@
 //! Serial number invariants: a number only ever belongs to one order, and lies within the range of
 //! its series.
 
-use super::Violation;
+use super::findings::{Findings, Predicate};
+use super::{Tables, Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{OrderId, SeriesCode};
+use crate::domain::order::Order;
+use crate::domain::series::Series;
 
 /// Reports the first stamp of each range that starts inside an earlier range.
 #[must_use]
 pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
-    let mut issued: Vec<_> = ledger.all_orders().filter_map(|order| order.serials().map(|range| (range, order.id))).collect();
-    issued.sort_unstable();
-    let mut found = Vec::new();
+    found_by(Predicate::SerialsUnique, ledger)
+}
+
+pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
     // The range so far that reaches furthest: an overlap need not be with the direct neighbour.
     let mut furthest: Option<(SeriesCode, u64, OrderId)> = None;
-    for (range, order) in issued {
+    for row in tables.serial_ranges() {
+        let (range, order) = row?;
         let first = range.first.get();
         let past_last = first + u64::from(range.quantity.get());
         let held = furthest.filter(|(series, ..)| *series == range.series);
         if let Some((series, reach, holder)) = held
             && first < reach
         {
-            found.push(Violation::DuplicateSerial { series, number: first, first: holder, second: order });
+            let duplicate = Violation::DuplicateSerial { series, number: first, first: holder, second: order };
+            found.add(Predicate::SerialsUnique, [duplicate]);
         }
         if held.is_none_or(|(_, reach, _)| reach < past_last) {
             furthest = Some((range.series, past_last, order));
         }
     }
-    found
+    Ok(())
 }
 
 /// Every stamp lies below its series' next number, and outside its gaps. With no stamp twice and as
 /// many stamps as the series says ([`super::stock_adds_up`]), no other number is left out.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
-    let outside = ledger.all_orders().filter(|order| {
-        let Some(range) = order.serials() else { return false };
-        let Some(series) = ledger.peek_series(range.series) else { return true };
+    found_by(Predicate::SerialsInRange, ledger)
+}
+
+pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Violation> {
+    let range = order.serials()?;
+    let is_outside = series.is_none_or(|series| {
         let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
         let run = series.first_number.get()..series.first_number.get() + series.issued + series.voided + skipped;
         let past_last = range.first.get() + u64::from(range.quantity.get());
         let is_in_gap = series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
         range.first.get() < run.start || past_last > run.end || is_in_gap
     });
-    outside.map(|order| Violation::SerialOutsideRange { order: order.id }).collect()
+    is_outside.then_some(Violation::SerialOutsideRange { order: order.id })
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::fixture::{ALSO_ISSUED, AWAITING, ISSUED, VOIDED, clean, series};
     use super::*;
-    use crate::domain::{Change, OrderState, Quantity, SerialGap, Series, StampNumber};
+    use crate::domain::{Change, OrderState, Quantity, SerialGap, StampNumber};
 
     fn with_first(at: u64) -> MemoryLedger {
         let mut ledger = clean();

@@ -1,49 +1,46 @@
 //! Stamping invariants: a stamp is only ever on one document, it belongs to the order that used it,
 //! and the order's count of used stamps is correct.
 
-use std::collections::BTreeMap;
-
-use super::Violation;
+use super::findings::{Findings, Predicate};
+use super::{Tables, Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::OrderId;
-use crate::domain::order::OrderState;
+use crate::domain::order::{Order, OrderState};
 use crate::domain::stamping::Stamping;
 
 #[must_use]
 pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
-    let misplaced = |stamping: &Stamping, conflict| Violation::StampMisplaced {
-        order: stamping.order,
-        document: stamping.document,
-        conflict,
-    };
-    let mut found = Vec::new();
-    let mut used: BTreeMap<_, &Stamping> = BTreeMap::new();
-    let mut counted: BTreeMap<OrderId, u32> = BTreeMap::new();
-    for stamping in ledger.all_stampings() {
-        *counted.entry(stamping.order).or_default() += 1;
-        if used.insert((stamping.series, stamping.number), stamping).is_some() {
-            found.push(misplaced(stamping, "is also on another document"));
-        }
-        let order = ledger.peek_order(stamping.order);
-        let is_its_own = |order: &crate::domain::Order| {
-            let OrderState::Issued { issue, stamped } = &order.state else { return false };
-            // The used ones are the first of the range: the end is exclusive, because `stamped`
-            // counts.
-            let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
-            order.series == stamping.series && used.contains(&stamping.number.get())
-        };
-        if !order.is_some_and(is_its_own) {
-            found.push(misplaced(stamping, "is not one of the order's used stamps"));
+    found_by(Predicate::Stampings, ledger)
+}
+
+const fn misplaced(stamping: &Stamping, conflict: &'static str) -> Violation {
+    Violation::StampMisplaced { order: stamping.order, document: stamping.document, conflict }
+}
+
+pub(super) fn find_reused_stamps<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+    let mut previous = None;
+    for stamping in tables.stampings_by_stamp() {
+        let stamping = stamping?;
+        let stamp = (stamping.series, stamping.number);
+        if previous.replace(stamp) == Some(stamp) {
+            found.add(Predicate::Stampings, [misplaced(&stamping, "is also on another document")]);
         }
     }
-    for order in ledger.all_orders() {
-        let (kept, counted) = (order.stamped(), counted.remove(&order.id).unwrap_or(0));
-        if kept != counted {
-            let (kept, counted) = (u64::from(kept), u64::from(counted));
-            found.push(Violation::StockUnaccounted { series: order.series, what: "stamped", kept, counted });
-        }
-    }
-    found
+    Ok(())
+}
+
+pub(super) fn check_owner(stamping: &Stamping, order: Option<&Order>) -> Option<Violation> {
+    let is_its_own = order.is_some_and(|order| {
+        let OrderState::Issued { issue, stamped } = &order.state else { return false };
+        // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
+        let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
+        order.series == stamping.series && used.contains(&stamping.number.get())
+    });
+    (!is_its_own).then(|| misplaced(stamping, "is not one of the order's used stamps"))
+}
+
+pub(super) fn check_count(order: &Order, counted: u64) -> Option<Violation> {
+    let kept = u64::from(order.stamped());
+    (kept != counted).then_some(Violation::StockUnaccounted { series: order.series, what: "stamped", kept, counted })
 }
 
 /// Checks one stamping between two states of the ledger, however far apart.

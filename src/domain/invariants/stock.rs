@@ -3,16 +3,25 @@
 
 use std::collections::BTreeMap;
 
-use super::Violation;
+use super::findings::Predicate;
+use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::SeriesCode;
-use crate::domain::order::OrderState;
+use crate::domain::order::{Order, OrderState};
+use crate::domain::series::Series;
 
 #[must_use]
 pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    let mut counted: BTreeMap<SeriesCode, (u64, u64, u64)> = BTreeMap::new();
-    for order in ledger.all_orders() {
-        let (issued, voided, reserved) = counted.entry(order.series).or_default();
+    found_by(Predicate::Stock, ledger)
+}
+
+/// The stamps that the orders of each series have: issued, voided and reserved.
+#[derive(Default)]
+pub(super) struct StockCounts(BTreeMap<SeriesCode, (u64, u64, u64)>);
+
+impl StockCounts {
+    pub(super) fn add_order(&mut self, order: &Order) {
+        let (issued, voided, reserved) = self.0.entry(order.series).or_default();
         match order.state {
             OrderState::Issued { .. } => {
                 *issued += u64::from(order.valid_stamps());
@@ -23,35 +32,38 @@ pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
             OrderState::Cancelled { .. } | OrderState::Expired { .. } => {}
         }
     }
-    let mut found = Vec::new();
-    for series in ledger.all_series() {
-        let (issued, voided, reserved) = counted.remove(&series.code).unwrap_or_default();
-        let mut compare = |what, kept, counted| {
-            if kept != counted {
-                found.push(Violation::StockUnaccounted { series: series.code, what, kept, counted });
-            }
-        };
-        compare("issued", series.issued, issued);
-        compare("voided", series.voided, voided);
-        compare("reserved", series.reserved, reserved);
-        // The orders must not take more stamps than the series has.
-        // A gap may take the stamps that were reserved, so the two do not add up.
-        let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
-        compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved.max(skipped)));
+
+    pub(super) fn check<'a>(mut self, all_series: impl Iterator<Item = &'a Series>) -> Vec<Violation> {
+        let mut found = Vec::new();
+        for series in all_series {
+            let (issued, voided, reserved) = self.0.remove(&series.code).unwrap_or_default();
+            let mut compare = |what, kept, counted| {
+                if kept != counted {
+                    found.push(Violation::StockUnaccounted { series: series.code, what, kept, counted });
+                }
+            };
+            compare("issued", series.issued, issued);
+            compare("voided", series.voided, voided);
+            compare("reserved", series.reserved, reserved);
+            // The orders must not take more stamps than the series has.
+            // A gap may take the stamps that were reserved, so the two do not add up.
+            let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
+            compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved.max(skipped)));
+        }
+        // Orders of series that do not exist.
+        for (series, (issued, voided, reserved)) in self.0 {
+            let counted = issued + voided + reserved;
+            found.push(Violation::StockUnaccounted { series, what: "capacity", kept: 0, counted });
+        }
+        found
     }
-    // Orders of series that do not exist.
-    for (series, (issued, voided, reserved)) in counted {
-        let counted = issued + voided + reserved;
-        found.push(Violation::StockUnaccounted { series, what: "capacity", kept: 0, counted });
-    }
-    found
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::fixture::{clean, series};
     use super::*;
-    use crate::domain::{Change, Series};
+    use crate::domain::Change;
 
     fn damaged(damage: impl FnOnce(&mut Series)) -> Vec<Violation> {
         let mut ledger = clean();

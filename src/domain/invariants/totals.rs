@@ -2,18 +2,22 @@
 //! the ledger time. Stored sums of money saturate ([`Rupiah`](crate::domain::Rupiah)), while the
 //! sums computed here do not.
 
-use super::Violation;
+use super::findings::Predicate;
 use super::money::MoneySums;
-use crate::domain::ledger::{LedgerView, MemoryLedger};
+use super::{Violation, found_by};
+use crate::domain::ledger::MemoryLedger;
 use crate::domain::order::{Order, OrderState};
-use crate::domain::payment::{PaymentOutcome, Undone};
+use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
+use crate::domain::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;
 
 #[must_use]
 pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
-    let Ok(kept) = ledger.totals();
-    let (counted, money) = (Counted::of(ledger), MoneySums::of(ledger));
+    found_by(Predicate::Totals, ledger)
+}
+
+pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<Violation> {
     let idr = |sum: u128| sum.min(IDR_MAX);
     let fields = [
         ("orders_awaiting_payment", kept.orders_awaiting_payment, counted.orders[0]),
@@ -54,7 +58,7 @@ pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
 
 /// The sums computed from the records.
 #[derive(Default)]
-struct Counted {
+pub(super) struct Counted {
     /// By state: awaiting, issued, cancelled, expired, voided.
     orders: [u128; 5],
     /// By outcome, in the order of [`PaymentOutcome`].
@@ -71,45 +75,42 @@ struct Counted {
 }
 
 impl Counted {
-    fn of(ledger: &MemoryLedger) -> Self {
-        let mut counted = Self::default();
-        ledger.all_orders().for_each(|order| counted.add_order(order));
-        for payment in ledger.all_payments() {
-            counted.add_payment(&payment.outcome);
-            counted.reversals += payment.reversals.len() as u128;
-            counted.latest = counted.latest.max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
-        }
-        for refund in ledger.all_refunds() {
-            counted.refunds += 1;
-            counted.latest = counted.latest.max(refund.due_at.0);
-            if let Some(settled) = &refund.settled {
-                counted.refunds_settled += 1;
-                counted.latest = counted.latest.max(settled.at.0);
-            }
-        }
-        // A corrected entry stays in the counts, which monitoring expects only to grow.
-        for correction in ledger.all_corrections() {
-            counted.corrections += 1;
-            counted.latest = counted.latest.max(correction.at.0);
-            match &correction.undone {
-                Undone::Payment(outcome) => counted.add_payment(outcome),
-                Undone::Settlement => {
-                    (counted.refunds, counted.refunds_settled) = (counted.refunds + 1, counted.refunds_settled + 1)
-                }
-            }
-        }
-        for stamping in ledger.all_stampings() {
-            counted.stampings += 1;
-            counted.latest = counted.latest.max(stamping.at.0);
-        }
-        for policy in ledger.all_policies() {
-            counted.policy_version = policy.terms.version();
-            counted.latest = counted.latest.max(policy.set_at.0);
-        }
-        counted
+    pub(super) fn add_payment(&mut self, payment: &Payment) {
+        self.add_outcome(&payment.outcome);
+        self.reversals += payment.reversals.len() as u128;
+        self.latest = self.latest.max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
     }
 
-    fn add_order(&mut self, order: &Order) {
+    pub(super) fn add_refund(&mut self, refund: &Refund) {
+        self.refunds += 1;
+        self.latest = self.latest.max(refund.due_at.0);
+        if let Some(settled) = &refund.settled {
+            self.refunds_settled += 1;
+            self.latest = self.latest.max(settled.at.0);
+        }
+    }
+
+    /// A corrected entry stays in the counts, which monitoring expects only to grow.
+    pub(super) fn add_correction(&mut self, correction: &Correction) {
+        self.corrections += 1;
+        self.latest = self.latest.max(correction.at.0);
+        match &correction.undone {
+            Undone::Payment(outcome) => self.add_outcome(outcome),
+            Undone::Settlement => (self.refunds, self.refunds_settled) = (self.refunds + 1, self.refunds_settled + 1),
+        }
+    }
+
+    pub(super) fn add_stamping(&mut self, stamping: &Stamping) {
+        self.stampings += 1;
+        self.latest = self.latest.max(stamping.at.0);
+    }
+
+    pub(super) fn add_policy(&mut self, policy: &Policy) {
+        self.policy_version = policy.terms.version();
+        self.latest = self.latest.max(policy.set_at.0);
+    }
+
+    pub(super) fn add_order(&mut self, order: &Order) {
         let state = match order.state {
             OrderState::AwaitingPayment => 0,
             OrderState::Issued { .. } => 1,
@@ -126,7 +127,7 @@ impl Counted {
         self.latest = self.latest.max(order.placed_at.0).max(order.settled().map_or(0, |(_, at)| at.0));
     }
 
-    fn add_payment(&mut self, outcome: &PaymentOutcome) {
+    fn add_outcome(&mut self, outcome: &PaymentOutcome) {
         let outcome = match outcome {
             PaymentOutcome::Applied(_) => 0,
             PaymentOutcome::OrderUnknown => 1,
@@ -144,7 +145,7 @@ impl Counted {
 mod tests {
     use super::super::fixture::clean;
     use super::*;
-    use crate::domain::{Change, LedgerTime, Rupiah, Totals};
+    use crate::domain::{Change, LedgerTime, LedgerView, Rupiah};
 
     fn damaged(damage: impl FnOnce(&mut Totals)) -> Vec<Violation> {
         let mut ledger = clean();

@@ -1,4 +1,4 @@
-//! In-memory ledger, for tests, the simulation and the invariants, which read every record.
+//! In-memory ledger, for tests, the simulation and a verification without a writable disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;

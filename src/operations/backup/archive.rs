@@ -8,9 +8,11 @@ use prost::Message as _;
 use super::catalog::{self, Owner};
 use super::manifest::{Backup, State, VERSION, check_version};
 use super::target::{AUDIT, PENDING, Target};
+use super::verify::replay_failure;
 use super::{Amount, Observer, hash_of, is_hash};
 use crate::operations::exit::{Code, Failure};
-use crate::storage::audit::{Chain, Replay};
+use crate::storage::audit::Chain;
+use crate::storage::offline::{Replayed, Verifier};
 use crate::storage::{AuditHash, LogPosition};
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -135,24 +137,32 @@ fn chain_after(state: &State) -> Result<Chain, Failure> {
     Ok(Chain::behind(LogPosition { term: state.log_term, index: state.log_index }, head))
 }
 
-/// Feeds `replay`, which must be at the state of `backup`, with every archived record after it, and
-/// checks the invariants at the end.
+/// Feeds `verifier`, which must be at the state of `backup`, with every archived record after it,
+/// and checks the invariants at the end. Returns `None` if there is no such record.
 ///
 /// # Errors
 /// As [`Reader::next`], or a record breaks the ledger's rules.
-pub async fn follow(target: &Target, backup: &Backup, replay: &mut Replay, observer: &dyn Observer) -> Result<(), Failure> {
+pub async fn follow(
+    target: &Target,
+    backup: &Backup,
+    verifier: &mut Verifier,
+    observer: &dyn Observer,
+) -> Result<Option<Replayed>, Failure> {
     let mut archive = Reader::after(target, backup).await?;
     let entries = archive.last_index - backup.manifest.state.log_index;
     if entries == 0 {
-        return Ok(());
+        return Ok(None);
     }
+    let failed =
+        |error| replay_failure(error, |cause| broken(format!("the audit archive does not continue the history: {cause}")));
     observer.begin("replaying the archive", Amount::Entries(entries));
     while let Some(records) = archive.next().await? {
-        let replayed = records.iter().try_for_each(|record| replay.feed(record).map(drop));
-        replayed.map_err(|error| broken(format!("the audit archive does not continue the history: {error}")))?;
+        records.iter().try_for_each(|record| verifier.feed(record).map(drop)).map_err(failed)?;
         observer.advance(records.len() as u64);
     }
-    replay.violations().first().map_or(Ok(()), |violation| Err(broken(format!("after the archived records, {violation}"))))
+    let replayed = verifier.check().map_err(failed)?;
+    replayed.violations.first().map_or(Ok(()), |violation| Err(broken(format!("after the archived records, {violation}"))))?;
+    Ok(Some(replayed))
 }
 
 /// The end of an archive, where the next segment starts.

@@ -5,8 +5,6 @@ use std::fs::File;
 use std::io::Write as _;
 use std::path::Path;
 
-use tempfile::TempDir;
-
 use super::catalog::StoredFiles;
 use super::manifest::{Backup, LedgerFile, State};
 use super::target::Target;
@@ -14,8 +12,8 @@ use super::{Amount, Observer, damaged};
 use crate::domain::LedgerTime;
 use crate::limits::BACKUP_PART_BYTES;
 use crate::operations::exit::{Code, Failure};
-use crate::storage::audit::Replay;
 use crate::storage::ledger::snapshot::backup::OfflineLedger;
+use crate::storage::offline::{Replayed, ScratchDir, Verifier, VerifyError};
 use crate::storage::{LedgerMeta, StorageError};
 
 /// Fetches a backup into the empty folder `dir`, and checks its files against the manifest and the
@@ -42,29 +40,47 @@ pub async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn 
     check_ledger(backup, dir)
 }
 
-/// Fetches a backup into a temporary folder inside `work_dir`, replays its history in memory, and
-/// checks the invariants. The result is ready for [`super::archive::follow`].
+/// Fetches a backup and replays its history, both in temporary folders inside `work_dir`, and
+/// checks the invariants. The verifier is ready for [`super::archive::follow`].
 ///
 /// # Errors
 /// As [`fetch`].
-pub async fn verify(target: &Target, backup: &Backup, work_dir: &Path, observer: &dyn Observer) -> Result<Replay, Failure> {
-    let dir = TempDir::with_prefix_in("stampede-verify-", work_dir).map_err(|error| local(work_dir, &error))?;
-    let ledger = fetch(target, backup, dir.path(), observer).await?;
+pub async fn verify(
+    target: &Target,
+    backup: &Backup,
+    work_dir: &Path,
+    observer: &dyn Observer,
+) -> Result<(Verifier, Replayed), Failure> {
+    let failed = |error| replay_failure(error, |cause| refused(backup, cause));
+    let scratch = ScratchDir::create(work_dir).map_err(|error| local(work_dir, &error))?;
+    let copy = scratch.path().join("backup");
+    std::fs::create_dir(&copy).map_err(|error| local(work_dir, &error))?;
+    let ledger = fetch(target, backup, &copy, observer).await?;
     observer.begin("replaying", Amount::Entries(backup.manifest.state.log_index + 1));
-    let mut replay = Replay::default();
+    let (mut verifier, mut next) = (Verifier::temporary(work_dir).map_err(failed)?, 0);
     loop {
-        let next = replay.meta().applied.map_or(0, |applied| applied.index + 1);
         let page = ledger.audit_page(next).map_err(|error| refused(backup, error))?;
         if page.is_empty() {
             break;
         }
-        page.iter().try_for_each(|record| replay.feed(record).map(drop)).map_err(|error| refused(backup, error))?;
+        page.iter().try_for_each(|record| verifier.feed(record).map(drop)).map_err(failed)?;
+        next += page.len() as u64;
         observer.advance(page.len() as u64);
     }
-    // With equal digests the records are equal, so the invariants below hold for the files too.
-    check_replayed(backup, replay.meta())?;
-    replay.violations().first().map_or(Ok(()), |violation| Err(refused(backup, violation)))?;
-    Ok(replay)
+    // The invariants need the space for sorting.
+    drop((ledger, scratch));
+    let replayed = verifier.check().map_err(failed)?;
+    // With equal digests the records are equal, so the invariants hold for the files too.
+    check_replayed(backup, &replayed.meta)?;
+    replayed.violations.first().map_or(Ok(()), |violation| Err(refused(backup, violation)))?;
+    Ok((verifier, replayed))
+}
+
+/// Converts the error of a replay. A failure of the local disk must not count as `damaged`.
+pub(super) fn replay_failure(error: VerifyError, damaged: impl FnOnce(VerifyError) -> Failure) -> Failure {
+    let VerifyError::Local(cause) = error else { return damaged(error) };
+    let next = "pass --work-dir a writable folder with room for 2.5 times the backup";
+    Failure::new(Code::Failed, format!("cannot replay the backup: {cause}"), next)
 }
 
 /// Checks that the replay of a backup's audit trail reached the state in its files.
@@ -126,7 +142,7 @@ pub(in crate::operations) fn refused(backup: &Backup, cause: impl Display) -> Fa
     damaged(format!("backup {}: {cause}", backup.id))
 }
 
-fn local(dir: &Path, error: &std::io::Error) -> Failure {
+fn local(dir: &Path, error: &impl Display) -> Failure {
     let message = format!("cannot fetch the backup into {}: {error}", dir.display());
     Failure::new(Code::Failed, message, "make room there for the whole backup; `verify` and `prune` take --work-dir")
 }

@@ -14,6 +14,7 @@
 mod replay;
 
 pub use super::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
+pub(super) use replay::difference;
 pub use replay::{Replay, ReplayError};
 
 use super::codec::{corrupt, decode_audit_link, decode_audit_record};

@@ -55,7 +55,7 @@ impl Replay {
         let mut meta = self.meta.clone();
         let Ok(applied) = self.apply(&mut meta, &record);
         if applied != bytes {
-            return Err(self.difference(&record, &applied));
+            return Err(difference(&record, &applied));
         }
         if meta.cluster.level > FeatureLevel::LATEST {
             return Err(ReplayError::LevelUnsupported { index: record.position.index, level: meta.cluster.level });
@@ -71,27 +71,28 @@ impl Replay {
         Ok(applied.audit.value)
     }
 
-    fn difference(&self, recorded: &AuditRecord, applied: &[u8]) -> ReplayError {
-        let index = recorded.position.index;
-        let ruled = match crate::storage::codec::decode_audit_record(applied) {
-            Ok(ruled) => ruled,
-            Err(error) => return error.into(),
-        };
-        let pairs = recorded.body.commands().iter().zip(ruled.body.commands());
-        let differs = (0..).zip(pairs).find(|(_, (recorded, ruled))| recorded != ruled);
-        if let Some((offset, (recorded, ruled))) = differs {
-            let place = Place { log_index: index, offset };
-            return ReplayError::Differs { place, recorded: describe_outcome(recorded), ruled: describe_outcome(ruled) };
-        }
-        let what = if recorded.ledger_time == ruled.ledger_time { "encoding" } else { "time" };
-        ReplayError::EntryDiffers { index, what }
-    }
-
     /// Checks every invariant on the current ledger. Empty if all hold.
     #[must_use]
     pub fn violations(&self) -> Vec<Violation> {
         invariants::violations(&self.ledger)
     }
+}
+
+/// Describes how the record that a replay produced differs from the recorded one.
+pub(in crate::storage) fn difference(recorded: &AuditRecord, applied: &[u8]) -> ReplayError {
+    let index = recorded.position.index;
+    let ruled = match crate::storage::codec::decode_audit_record(applied) {
+        Ok(ruled) => ruled,
+        Err(error) => return error.into(),
+    };
+    let pairs = recorded.body.commands().iter().zip(ruled.body.commands());
+    let differs = (0..).zip(pairs).find(|(_, (recorded, ruled))| recorded != ruled);
+    if let Some((offset, (recorded, ruled))) = differs {
+        let place = Place { log_index: index, offset };
+        return ReplayError::Differs { place, recorded: describe_outcome(recorded), ruled: describe_outcome(ruled) };
+    }
+    let what = if recorded.ledger_time == ruled.ledger_time { "encoding" } else { "time" };
+    ReplayError::EntryDiffers { index, what }
 }
 
 fn describe_outcome(audited: &AuditedCommand) -> String {

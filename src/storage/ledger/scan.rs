@@ -60,6 +60,33 @@ impl LedgerScan {
         Ok(digest)
     }
 
+    pub(in crate::storage) const fn view(&self) -> &RocksView {
+        &self.view
+    }
+
+    /// Returns the drills that have a ledger.
+    pub(in crate::storage) fn drills(&self) -> Result<Vec<DrillId>, StorageError> {
+        all_drills(self.view.records().source)
+    }
+
+    /// Returns what `read` makes of each key and value of a table, in key order.
+    pub(in crate::storage) fn rows<T>(
+        &self,
+        table: Table,
+        mut read: impl FnMut(&[u8], &[u8]) -> Result<T, StorageError>,
+    ) -> impl Iterator<Item = Result<T, StorageError>> {
+        let mut cursor = self.view.records().scan(table.start(), table.end());
+        cursor.seek_to_first();
+        std::iter::from_fn(move || {
+            let Some((key, value)) = cursor.item() else {
+                return cursor.status().map_err(rocks("scan the ledger")).err().map(Err);
+            };
+            let row = read(key, value);
+            cursor.next();
+            Some(row)
+        })
+    }
+
     /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
     /// series, orders, payments, refunds, stampings, policies, corrections.
     ///

@@ -1,8 +1,12 @@
-//! Data directories without a running node: reading a stopped node's history, and writing the first
-//! directory of a restored cluster.
+//! Storage without a running node: reading a stopped node's history, verifying a history, and
+//! writing the first directory of a restored cluster.
 
 mod restored;
+mod scratch;
 mod stopped;
+mod verifier;
 
 pub use restored::{RestoredDir, is_restore_vote};
+pub use scratch::ScratchDir;
 pub use stopped::{Committed, StoppedNode};
+pub use verifier::{Replayed, Verifier, VerifyError, violations_on_disk};

@@ -76,3 +76,37 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     let last: Value = serde_json::from_str(events.lines().last().unwrap()).unwrap();
     assert_eq!((events.lines().count(), &last["event"]), (302, &"order_placed".into()), "a series, 300 orders, one more");
 }
+
+#[test]
+fn state_folder_resumes_across_commands_and_refuses_another_cluster() {
+    let (cluster, dir) = (Cluster::running(), tempfile::tempdir().unwrap());
+    let paths = ["", "state", "audit.jsonl", "missing"].map(|name| dir.path().join(name).display().to_string());
+    let [root, state, file, missing] = paths.each_ref().map(String::as_str);
+    let (check, verify) = (["check", "invariants", "--state-dir", state], ["audit", "verify", file, "--state-dir", state]);
+    let first = cluster.json(None, &check);
+    assert_eq!(first["resumed_after"], Value::Null);
+    place_orders(cluster.client_address(cluster.until_leader()), 20);
+    cluster.json(None, &["audit", "export", file]);
+    let mut resumed = cluster.json(None, &verify);
+    assert_eq!(resumed["resumed_after"].take(), first["history_through"]);
+    assert_eq!(resumed, cluster.json(None, &["audit", "verify", file, "--work-dir", root]));
+    assert_eq!(dir.path().read_dir().unwrap().count(), 2, "the temporary folder is removed");
+
+    let code = |cluster: &Cluster, args: &[&str]| cluster.stampede(args).status.code().unwrap();
+    assert_eq!(code(&cluster, &["check", "invariants", "--state-dir", root]), 5);
+    assert_eq!(code(&cluster, &["check", "invariants", "--work-dir", missing]), 1);
+    let other = Cluster::running();
+    assert_eq!(code(&other, &check), 12, "a shorter history");
+    place_orders(other.client_address(other.until_leader()), 40);
+    assert_eq!(code(&other, &check), 12, "a longer history");
+    assert_eq!(cluster.json(None, &check)["resumed_after"], resumed["last_index"]);
+
+    // A run that fails only on --known-head leaves none of its entries behind.
+    cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
+    cluster.json(None, &["audit", "export", file]);
+    assert_eq!(code(&cluster, &[&verify[..], &["--known-head", &"7".repeat(64)]].concat()), 12);
+    assert_eq!(cluster.json(None, &verify)["resumed_after"], Value::Null);
+
+    fs::write(file, fs::read_to_string(file).unwrap().replacen("\"quantity\":", "\"quantity\":1", 1)).unwrap();
+    assert_eq!(code(&cluster, &verify), 12, "a line before the verified head was edited");
+}

@@ -4,6 +4,7 @@ mod export;
 mod line;
 mod money;
 pub(super) mod progress;
+pub(super) mod replay_args;
 mod verify;
 
 use std::path::PathBuf;
@@ -57,8 +58,10 @@ pub(super) enum AuditCommand {
         #[arg(long, value_name = "HEX", value_parser = verify::parse_head)]
         known_head: Option<AuditHash>,
         /// Accept a file that starts after entry 0, and verify only its hash chain
-        #[arg(long)]
+        #[arg(long, conflicts_with = "state_dir")]
         chain_only: bool,
+        #[command(flatten)]
+        replay: replay_args::ReplayArgs,
     },
 }
 
@@ -66,7 +69,9 @@ pub(super) async fn run(global: &Global, command: AuditCommand) -> Result<(), Fa
     match command {
         AuditCommand::Export { file, from, data_dir } => export::run(global, &file, from, data_dir.as_deref()).await,
         AuditCommand::Head => head(global).await,
-        AuditCommand::Verify { file, known_head, chain_only } => verify::run(global, &file, known_head, chain_only),
+        AuditCommand::Verify { file, known_head, chain_only, replay } => {
+            verify::run(global, &file, known_head, chain_only, &replay)
+        }
     }
 }
 

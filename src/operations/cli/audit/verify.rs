@@ -11,29 +11,17 @@ use super::super::exit::{Code, Failure};
 use super::super::output::{self, Record};
 use super::line::{LineError, parse_record, render_line};
 use super::progress::Progress;
-use crate::domain::LedgerView;
+use super::replay_args::{ReplayArgs, conclude};
 use crate::limits::AUDIT_LINE_BYTES_MAX;
-use crate::storage::audit::{AuditHash, AuditRecord, Chain, Replay};
+use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::decode_audit_link;
+use crate::storage::offline::{Replayed, Verifier, VerifyError};
 
-/// Depth of verification: a full replay if the file starts at entry 0, otherwise only its hash
-/// chain.
-enum Verifier {
-    Full(Box<Replay>),
-    ChainOnly(Chain),
-}
-
-impl Verifier {
-    fn feed(&mut self, record: &[u8]) -> Result<AuditRecord, String> {
-        match self {
-            Self::Full(replay) => replay.feed(record).map_err(|error| error.to_string()),
-            Self::ChainOnly(chain) => chain.follow(record).map_err(|error| error.to_string()),
-        }
-    }
-}
-
+#[derive(Default)]
 struct Verified {
-    verifier: Verifier,
+    /// `None` if the file starts after entry 0, so that only its hash chain is verified.
+    replayed: Option<Replayed>,
+    resumed_after: Option<u64>,
     entries: u64,
     commands: u64,
     first_index: u64,
@@ -57,20 +45,29 @@ pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {
     bytes.map(AuditHash).ok_or_else(|| "must have 64 hexadecimal digits".to_owned())
 }
 
-pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditHash>, chain_only: bool) -> Result<(), Failure> {
+pub(super) fn run(
+    global: &Global,
+    file: &Path,
+    known_head: Option<AuditHash>,
+    chain_only: bool,
+    replay: &ReplayArgs,
+) -> Result<(), Failure> {
     let unreadable = |error: io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
     let opened = File::open(file).map_err(unreadable)?;
+    let mut verifier = replay.open()?;
     let progress = Progress::of_bytes("verifying", opened.metadata().map_err(unreadable)?.len());
-    let verified = verify(BufReader::new(opened), known_head, &progress);
+    let verified = verify(BufReader::new(opened), known_head, &mut verifier, &progress);
     progress.finish();
-    let verified = verified?;
-    output::print_record(global.output, summary(&verified));
-    if known_head.is_none() || verified.known_index.is_some_and(|known| known < verified.last_index) {
-        eprintln!("{}", caveat(&verified));
-    }
-    check_result(&verified, known_head.is_some(), chain_only).map_err(failed)
+    let result = verified.and_then(|verified| {
+        output::print_record(global.output, summary(&verified));
+        if known_head.is_none() || verified.known_index.is_some_and(|known| known < verified.last_index) {
+            eprintln!("{}", caveat(&verified));
+        }
+        check_result(&verified, known_head.is_some(), chain_only).map_err(failed)
+    });
+    conclude(verifier, result)
 }
 
 /// Describes what the file alone cannot prove.
@@ -101,7 +98,34 @@ fn bounded_lines(mut file: impl BufRead) -> impl Iterator<Item = io::Result<Stri
 
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
-fn verify(file: impl BufRead, known_head: Option<AuditHash>, progress: &Progress) -> Result<Verified, Failure> {
+fn verify(
+    file: impl BufRead,
+    known_head: Option<AuditHash>,
+    verifier: &mut Verifier,
+    progress: &Progress,
+) -> Result<Verified, Failure> {
+    let read = read_lines(file, known_head, verifier, progress);
+    // The replay lags behind the reading, so it may yet find a fault in an earlier line.
+    verifier.flush().map_err(replay_failed)?;
+    let read = read?;
+    let replayed = (read.first_index == 0).then(|| verifier.check()).transpose().map_err(replay_failed)?;
+    Ok(Verified { replayed, resumed_after: verifier.resumed_after(), ..read })
+}
+
+fn replay_failed(error: VerifyError) -> Failure {
+    match error {
+        VerifyError::Record { index, cause } => failed(format!("line {}: {cause}", index + 1)),
+        other => other.into(),
+    }
+}
+
+fn read_lines(
+    file: impl BufRead,
+    known_head: Option<AuditHash>,
+    verifier: &mut Verifier,
+    progress: &Progress,
+) -> Result<Verified, Failure> {
+    let mut chain = Chain::from_anywhere();
     let mut verified: Option<Verified> = None;
     let mut lines = (1_u64..).zip(bounded_lines(file));
     while let Some((number, line)) = lines.next() {
@@ -130,9 +154,12 @@ fn verify(file: impl BufRead, known_head: Option<AuditHash>, progress: &Progress
                 return Err(failed(format!("{both}: one of the two was edited or replaced")));
             }
             Some(now) => now,
-            None => verified.insert(begin(&record).map_err(|error| told(&error))?),
+            None => verified.insert(Verified { first_index: position.index, ..Verified::default() }),
         };
-        let fed = now.verifier.feed(&record).map_err(|error| told(&error))?;
+        let fed = match now.first_index {
+            0 => verifier.feed(&record).map_err(replay_failed)?,
+            _ => chain.follow(&record).map_err(|error| told(&error))?,
+        };
         now.entries += 1;
         now.commands += fed.body.commands().len() as u64;
         (now.last_index, now.head) = (position.index, AuditHash::of(&record));
@@ -162,16 +189,6 @@ fn describe_misplaced(number: u64, index: u64, before: &Verified, mut rest: impl
     }
 }
 
-fn begin(first: &[u8]) -> Result<Verified, String> {
-    let position = Chain::from_anywhere().follow(first).map_err(|error| error.to_string())?.position;
-    let held = match position.index {
-        0 => Verifier::Full(Box::default()),
-        _ => Verifier::ChainOnly(Chain::from_anywhere()),
-    };
-    let (first_index, head) = (position.index, AuditHash::GENESIS);
-    Ok(Verified { verifier: held, entries: 0, commands: 0, first_index, last_index: first_index, head, known_index: None })
-}
-
 fn summary(verified: &Verified) -> Record {
     let mut summary = vec![
         ("entries", json!(verified.entries)),
@@ -180,12 +197,12 @@ fn summary(verified: &Verified) -> Record {
         ("commands", json!(verified.commands)),
         ("audit_head", json!(verified.head.to_string())),
     ];
-    match &verified.verifier {
-        Verifier::ChainOnly(_) => summary.push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
-        Verifier::Full(replay) => {
-            let Ok(totals) = replay.ledger().totals();
+    match &verified.replayed {
+        None => summary.push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
+        Some(Replayed { meta, totals, .. }) => {
             summary.extend([
-                ("state_digest", json!(replay.meta().digest.to_string())),
+                ("resumed_after", json!(verified.resumed_after)),
+                ("state_digest", json!(meta.digest.to_string())),
                 ("serials_issued", json!(totals.serials_issued)),
                 ("serials_voided", json!(totals.serials_voided)),
                 ("received_idr", json!(totals.received.as_idr())),
@@ -211,12 +228,12 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
              entry, or has a different history"
         ));
     }
-    let Verifier::Full(replay) = &verified.verifier else {
+    let Some(replayed) = &verified.replayed else {
         let told =
             || format!("the file starts at entry {}: pass --chain-only to verify only its hash chain", verified.first_index);
         return if chain_only { Ok(()) } else { Err(told()) };
     };
-    match replay.violations().as_slice() {
+    match replayed.violations.as_slice() {
         [] => Ok(()),
         [first, rest @ ..] => Err(format!("{first}, and {} more violations", rest.len())),
     }
@@ -226,6 +243,7 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
 mod tests {
     use super::*;
     use crate::domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber, series::SeriesTerms};
+    use crate::storage::audit::Replay;
     use crate::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry};
 
     /// Builds a history of four entries.
@@ -256,7 +274,9 @@ mod tests {
     }
 
     fn verify_lines(lines: &[String], known_head: Option<AuditHash>) -> Result<Verified, String> {
-        let verified = verify(lines.join("\n").as_bytes(), known_head, &Progress::Hidden).map_err(|failure| failure.message)?;
+        let mut on_disk = Verifier::temporary(&std::env::temp_dir()).expect("a writable folder");
+        let verified = verify(lines.join("\n").as_bytes(), known_head, &mut on_disk, &Progress::Hidden)
+            .map_err(|failure| failure.message)?;
         check_result(&verified, known_head.is_some(), false)?;
         Ok(verified)
     }
@@ -285,19 +305,20 @@ mod tests {
     fn complete_file_verifies_with_earlier_head() {
         let verified = verify_lines(&lines(), Some(AuditHash::of(&history()[1]))).expect("a good file");
         assert_eq!((verified.entries, verified.commands, verified.head), (4, 3, AuditHash::of(&history()[3])));
-        assert!(matches!(verified.verifier, Verifier::Full(_)));
+        assert!(verified.replayed.is_some());
         assert!(verify_lines(&lines(), Some(AuditHash([7; 32]))).is_err());
     }
 
     #[test]
     fn partial_file_needs_chain_only() {
         let known = Some(AuditHash::of(&history()[2]));
-        let verified = verify(lines()[2..].join("\n").as_bytes(), known, &Progress::Hidden).expect("a good chain");
+        let verified = verify(lines()[2..].join("\n").as_bytes(), known, &mut Verifier::in_memory(), &Progress::Hidden)
+            .expect("a good chain");
         assert!(
             check_result(&verified, true, true).is_ok() && check_result(&verified, true, false).is_err(),
             "only if it is asked for"
         );
-        assert!(matches!(verified.verifier, Verifier::ChainOnly(_)));
+        assert!(verified.replayed.is_none());
         assert_eq!((verified.first_index, verified.last_index), (2, 3));
     }
 
@@ -305,7 +326,8 @@ mod tests {
     fn known_head_must_be_an_entry_of_the_file() {
         let (all, names) = (lines(), history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>());
         let known_index = |lines: &[String], known| {
-            let verified = verify(lines.join("\n").as_bytes(), Some(known), &Progress::Hidden).expect("a good chain");
+            let verified = verify(lines.join("\n").as_bytes(), Some(known), &mut Verifier::in_memory(), &Progress::Hidden)
+                .expect("a good chain");
             check_result(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
         };
         let (begins_later, ends_earlier) = (&all[2..], &all[..3]);
@@ -383,7 +405,9 @@ mod tests {
 
     #[test]
     fn endless_or_deeply_nested_line_is_refused() {
-        let endless = verify(BufReader::new(io::repeat(b' ')), None, &Progress::Hidden).err().expect("it has no end");
+        let endless = verify(BufReader::new(io::repeat(b' ')), None, &mut Verifier::in_memory(), &Progress::Hidden)
+            .err()
+            .expect("it has no end");
         assert_eq!(endless.message, "line 1: it has more than 4194304 bytes");
         assert_eq!(error_message(&["[".repeat(1_000_000)]), "line 1 is not an audit line");
     }
@@ -404,7 +428,8 @@ mod tests {
         let seeds = [HISTORY.clone(), vec![lines().join("\n").into_bytes()]].concat();
         crate::fuzz::run(&seeds, |input| {
             let check = |file: &[u8]| {
-                let verified = verify(file, None, &Progress::Hidden).map_err(|failure| failure.message);
+                let verified =
+                    verify(file, None, &mut Verifier::in_memory(), &Progress::Hidden).map_err(|failure| failure.message);
                 let result = verified.and_then(|verified| check_result(&verified, false, true));
                 result.inspect_err(|why| crate::fuzz::assert_discreet(why, &[])).is_ok()
             };

@@ -9,12 +9,12 @@ use super::super::Global;
 use super::super::exit::{Code, Failure};
 use super::super::output::{self, Record};
 use super::{Steps, TargetArg, WorkDirArg};
-use crate::domain::serial_keys;
 use crate::operations::backup::catalog::{self, StoredFiles};
 use crate::operations::backup::manifest::Backup;
 use crate::operations::backup::target::Target;
 use crate::operations::backup::{archive, verify};
 use crate::operations::serial_key;
+use crate::storage::offline::Replayed;
 
 const COLUMNS: [&str; 8] =
     ["id", "cluster_name", "taken_at_ms", "log_index", "archived_through", "size_bytes", "state", "problem"];
@@ -85,19 +85,20 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     check_cluster(&backup, args.cluster_id.as_deref())?;
     check_keys(&args.key_file, &backup, backup.manifest.key_checks())?;
     let steps = Steps::default();
-    let mut replay = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
+    let (mut verifier, mut replayed) = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
     if !args.no_archive {
-        archive::follow(&target, &backup, &mut replay, &steps).await?;
+        replayed = archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
     }
     drop(steps);
+    let Replayed { meta, totals, keys, .. } = replayed;
+    let unpaid = totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired;
     // The archive may contain later rotations.
-    let Ok(keys) = serial_keys::of_ledger(replay.ledger());
     check_keys(&args.key_file, &backup, keys.iter().map(hex::encode))?;
     let mut record = describe(&backup);
     record.extend([
-        ("verified_through", json!(replay.meta().applied.map(|applied| applied.index))),
-        ("verified_audit_head", json!(replay.meta().audit_head.to_string())),
-        ("orders", json!(replay.ledger().all_orders().count())),
+        ("verified_through", json!(meta.applied.map(|applied| applied.index))),
+        ("verified_audit_head", json!(meta.audit_head.to_string())),
+        ("orders", json!(unpaid + totals.orders_issued + totals.orders_voided)),
     ]);
     output::print_record(global.output, record);
     Ok(())

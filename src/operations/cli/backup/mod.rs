@@ -20,6 +20,7 @@ use crate::operations::backup::location::Location;
 use crate::operations::backup::prune::{self, Retention};
 use crate::operations::backup::target::Target;
 use crate::operations::backup::{Amount, Observer};
+use crate::storage::offline::ScratchDir;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BackupCommand {
@@ -57,14 +58,15 @@ pub(super) struct TargetArg {
 
 #[derive(Debug, Args)]
 struct WorkDirArg {
-    /// Folder with room for a temporary copy of one backup [default: the system's temporary folder]
+    /// Folder with room for 2.5 times one backup [default: the system's temporary folder, or
+    /// /var/tmp if that is not on a disk]
     #[arg(long, value_name = "FOLDER")]
     work_dir: Option<PathBuf>,
 }
 
 impl WorkDirArg {
     fn path(&self) -> PathBuf {
-        self.work_dir.clone().unwrap_or_else(std::env::temp_dir)
+        self.work_dir.clone().or_else(ScratchDir::default_parent).unwrap_or_else(std::env::temp_dir)
     }
 }
 

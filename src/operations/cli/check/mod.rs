@@ -6,6 +6,7 @@ mod invariants;
 use clap::Subcommand;
 
 use super::Global;
+use super::audit::replay_args::ReplayArgs;
 use super::exit::Failure;
 
 #[derive(Debug, Subcommand)]
@@ -17,15 +18,15 @@ pub(super) enum CheckCommand {
     Hash,
     /// Check that money, serial numbers, refunds and stamps add up on a running node
     ///
-    /// Reads the node's whole ledger and history, and needs local memory in proportion to the
-    /// ledger's size. Exits with 12 if an invariant is violated. Checks only the first node of
+    /// Reads the node's whole ledger and history, and needs local disk space for a copy of the
+    /// ledger. Exits with 12 if an invariant is violated. Checks only the first node of
     /// --admin that responds, so run it once for each node.
-    Invariants,
+    Invariants(ReplayArgs),
 }
 
 pub(super) async fn run(global: &Global, command: &CheckCommand) -> Result<(), Failure> {
     match command {
         CheckCommand::Hash => hash::run(global).await,
-        CheckCommand::Invariants => invariants::run(global).await,
+        CheckCommand::Invariants(replay) => invariants::run(global, replay).await,
     }
 }

@@ -1,0 +1,90 @@
+//! Sorted streams of a ledger's records, from which the invariants are checked.
+//!
+//! Each stream is in the order that puts related records next to each other. All are derived from
+//! the records, never from an index, which the commands maintain.
+
+use std::convert::Infallible;
+
+use crate::domain::ledger::{LedgerView, MemoryLedger};
+use crate::domain::{Correction, Order, OrderId, Payment, PaymentName, Policy, Refund, SerialRange, Series, Stamping};
+
+/// A stream of rows. It is not read beyond its first error.
+pub type Rows<'a, T, E> = Box<dyn Iterator<Item = Result<T, E>> + 'a>;
+
+/// One state of one ledger, without those of its drills.
+pub trait Tables {
+    type Error;
+
+    /// The same state, for look-ups.
+    fn view(&self) -> &impl LedgerView<Error = Self::Error>;
+    fn series_by_code(&self) -> Rows<'_, Series, Self::Error>;
+    fn policies_by_version(&self) -> Rows<'_, Policy, Self::Error>;
+    fn corrections(&self) -> Rows<'_, Correction, Self::Error>;
+    fn refunds(&self) -> Rows<'_, Refund, Self::Error>;
+    fn orders_by_id(&self) -> Rows<'_, Order, Self::Error>;
+    /// Each payment comes with the refund of the same name.
+    fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Self::Error>;
+    fn stampings_by_order(&self) -> Rows<'_, Stamping, Self::Error>;
+    fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Self::Error>;
+    /// The stamps of each order that has any, in ascending order.
+    fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Self::Error>;
+    /// Each alias, and then the name of its payment. Equal aliases are adjacent.
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Self::Error>;
+}
+
+fn sorted<T, K: Ord>(rows: impl Iterator<Item = T>, key: impl Fn(&T) -> K) -> impl Iterator<Item = T> {
+    let mut rows: Vec<T> = rows.collect();
+    rows.sort_by_key(key);
+    rows.into_iter()
+}
+
+impl Tables for MemoryLedger {
+    type Error = Infallible;
+
+    fn view(&self) -> &impl LedgerView<Error = Infallible> {
+        self
+    }
+
+    fn series_by_code(&self) -> Rows<'_, Series, Infallible> {
+        Box::new(self.all_series().cloned().map(Ok))
+    }
+
+    fn policies_by_version(&self) -> Rows<'_, Policy, Infallible> {
+        Box::new(self.all_policies().copied().map(Ok))
+    }
+
+    fn corrections(&self) -> Rows<'_, Correction, Infallible> {
+        Box::new(self.all_corrections().cloned().map(Ok))
+    }
+
+    fn refunds(&self) -> Rows<'_, Refund, Infallible> {
+        Box::new(self.all_refunds().cloned().map(Ok))
+    }
+
+    fn orders_by_id(&self) -> Rows<'_, Order, Infallible> {
+        Box::new(self.all_orders().cloned().map(Ok))
+    }
+
+    fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Infallible> {
+        let payments = sorted(self.all_payments(), |payment| payment.order);
+        Box::new(payments.map(|payment| Ok((payment.clone(), self.peek_refund(&payment.name).cloned()))))
+    }
+
+    fn stampings_by_order(&self) -> Rows<'_, Stamping, Infallible> {
+        Box::new(self.all_stampings().copied().map(Ok))
+    }
+
+    fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Infallible> {
+        Box::new(sorted(self.all_stampings(), |stamping| (stamping.series, stamping.number)).copied().map(Ok))
+    }
+
+    fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Infallible> {
+        let ranges = self.all_orders().filter_map(|order| Some((order.serials()?, order.id)));
+        Box::new(sorted(ranges, |(range, _)| *range).map(Ok))
+    }
+
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Infallible> {
+        let aliases = self.all_payments().flat_map(|payment| payment.alias_names().map(|alias| (alias, payment.name.clone())));
+        Box::new(sorted(aliases, |(alias, _)| alias.clone()).map(Ok))
+    }
+}

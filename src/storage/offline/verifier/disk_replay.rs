@@ -1,0 +1,129 @@
+//! Replay of audit records into a ledger on disk, a page at a time. One page is applied while the
+//! caller reads and decodes the next.
+//!
+//! Each replayed entry writes its audit record again. The hash of the last one equals that of its
+//! source only if all records so far are equal, so one comparison verifies a whole page.
+
+use std::panic::resume_unwind;
+use std::path::{Path, PathBuf};
+use std::thread::{self, JoinHandle};
+
+use super::VerifyError;
+use super::tables::violations_on_disk;
+use crate::domain::FeatureLevel;
+use crate::domain::invariants::Violation;
+use crate::limits;
+use crate::storage::audit::{AuditRecord, ReplayError, difference};
+use crate::storage::codec::{corrupt, decode_audit_record};
+use crate::storage::files::io;
+use crate::storage::{AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, RocksLedger, StorageError};
+
+pub(super) struct DiskReplay {
+    pub(super) ledger: RocksLedger,
+    dir: PathBuf,
+    page: Page,
+    in_flight: Option<JoinHandle<Result<(), VerifyError>>>,
+}
+
+impl DiskReplay {
+    pub(super) fn open(dir: &Path) -> Result<Self, StorageError> {
+        let ledger = RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"))?;
+        if ledger.meta().cluster.level > FeatureLevel::LATEST {
+            return Err(StorageError::Unusable(format!("{} has a feature level that this program lacks", dir.display())));
+        }
+        Ok(Self { ledger, dir: dir.to_owned(), page: Page::default(), in_flight: None })
+    }
+
+    /// Queues the next record. An error may be that of an earlier one.
+    pub(super) fn feed(&mut self, record: &AuditRecord, bytes: &[u8]) -> Result<(), VerifyError> {
+        let entry = record.entry();
+        let raises_level = matches!(&entry.body, EntryBody::Commands(batch) if matches!(batch.cluster, Some(ClusterCommand::RaiseLevel { .. })));
+        self.page.entries.push(entry);
+        self.page.records.push(bytes.to_vec());
+        self.page.size_bytes += bytes.len();
+        if raises_level {
+            // The records after it may follow rules that this program lacks.
+            self.flush()
+        } else if self.page.size_bytes >= limits::VERIFY_PAGE_BYTES {
+            self.submit()
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Applies and compares all queued records.
+    pub(super) fn flush(&mut self) -> Result<(), VerifyError> {
+        self.submit()?;
+        self.wait()
+    }
+
+    fn submit(&mut self) -> Result<(), VerifyError> {
+        self.wait()?;
+        let (page, ledger) = (std::mem::take(&mut self.page), self.ledger.clone());
+        self.in_flight = Some(thread::Builder::new().spawn(move || page.apply(&ledger)).map_err(io("start a thread"))?);
+        Ok(())
+    }
+
+    fn wait(&mut self) -> Result<(), VerifyError> {
+        self.in_flight.take().map_or(Ok(()), |page| page.join().unwrap_or_else(|panic| resume_unwind(panic)))
+    }
+
+    /// Checks the invariants, and that the records which they read are those of the state digest.
+    pub(super) fn violations(&self) -> Result<Vec<Violation>, StorageError> {
+        let scan = self.ledger.scan();
+        thread::scope(|scope| {
+            let digest = thread::Builder::new().spawn_scoped(scope, || scan.digest()).map_err(io("start a thread"))?;
+            let found = violations_on_disk(&scan, &self.dir);
+            if digest.join().unwrap_or_else(|panic| resume_unwind(panic))? != scan.meta().digest {
+                return Err(corrupt(&self.dir.display().to_string(), "its records differ from its state digest"));
+            }
+            found
+        })
+    }
+}
+
+impl Drop for DiskReplay {
+    fn drop(&mut self) {
+        // The thread keeps the ledger open, and the folder may be removed next.
+        drop(self.in_flight.take().map(JoinHandle::join));
+    }
+}
+
+#[derive(Default)]
+struct Page {
+    entries: Vec<CommittedEntry>,
+    /// The audit record that each entry must produce.
+    records: Vec<Vec<u8>>,
+    size_bytes: usize,
+}
+
+impl Page {
+    fn apply(self, ledger: &RocksLedger) -> Result<(), VerifyError> {
+        let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else { return Ok(()) };
+        let (first, index) = (first.position.index, last.position.index);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(io("start a runtime"))?;
+        runtime.block_on(ledger.apply(self.entries))?;
+        let meta = ledger.meta();
+        if self.records.last().map(|record| AuditHash::of(record)) != Some(meta.audit_head) {
+            return Err(first_difference(ledger, first, &self.records)?);
+        }
+        let level = meta.cluster.level;
+        if level > FeatureLevel::LATEST {
+            return Err(VerifyError::Record { index, cause: ReplayError::LevelUnsupported { index, level } });
+        }
+        Ok(())
+    }
+}
+
+fn first_difference(ledger: &RocksLedger, first: u64, records: &[Vec<u8>]) -> Result<VerifyError, StorageError> {
+    let mut page = Vec::new().into_iter();
+    for (index, recorded) in (first..).zip(records) {
+        if page.as_slice().is_empty() {
+            page = ledger.view().audit_page(index)?.into_iter();
+        }
+        if let Some(replayed) = page.next().filter(|replayed| replayed != recorded) {
+            return Ok(VerifyError::Record { index, cause: difference(&decode_audit_record(recorded)?, &replayed) });
+        }
+    }
+    Err(corrupt("the replay", "its audit trail does not end at its head"))
+}

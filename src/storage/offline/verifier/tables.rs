@@ -1,0 +1,165 @@
+//! Sorted streams of a ledger on disk, for the invariants. Those that are not in key order come
+//! from an external sort, so that a check needs no random reads.
+
+use std::path::Path;
+
+use super::sort::{Insert, sorted};
+use crate::domain::invariants::{Rows, Tables, Violation, violations_in};
+use crate::domain::{
+    Correction, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Policy, Quantity, Refund, SerialRange,
+    Series, SeriesCode, StampNumber, Stamping,
+};
+use crate::limits::VERIFY_VIOLATIONS_MAX;
+use crate::storage::codec::{
+    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
+};
+use crate::storage::keys::{self, Table};
+use crate::storage::{LedgerScan, StorageError};
+
+/// Checks every invariant on the real ledger and on each drill's, and returns at most
+/// [`VERIFY_VIOLATIONS_MAX`] violations. Sorts in `dir`, and blocks.
+///
+/// # Errors
+/// A record could not be read, or `dir` could not be written.
+pub fn violations_on_disk(scan: &LedgerScan, dir: &Path) -> Result<Vec<Violation>, StorageError> {
+    let mut found = Vec::new();
+    for drill in [None].into_iter().chain(scan.drills()?.into_iter().map(Some)) {
+        found.extend(violations_in(&DiskTables { scan: scan.of_ledger(drill), dir }, VERIFY_VIOLATIONS_MAX)?);
+        found.truncate(VERIFY_VIOLATIONS_MAX);
+    }
+    Ok(found)
+}
+
+struct DiskTables<'a> {
+    scan: LedgerScan,
+    dir: &'a Path,
+}
+
+impl DiskTables<'_> {
+    fn decoded<T: 'static>(&self, table: Table, decode: fn(&[u8]) -> Result<T, StorageError>) -> Rows<'_, T, StorageError> {
+        Box::new(self.scan.rows(table, move |_, value| decode(value)))
+    }
+
+    fn for_each(&self, table: Table, visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>) -> Result<(), StorageError> {
+        self.scan.rows(table, visit).collect()
+    }
+}
+
+impl Tables for DiskTables<'_> {
+    type Error = StorageError;
+
+    fn view(&self) -> &impl LedgerView<Error = StorageError> {
+        self.scan.view()
+    }
+
+    fn series_by_code(&self) -> Rows<'_, Series, StorageError> {
+        self.decoded(Table::Series, decode_series)
+    }
+
+    fn policies_by_version(&self) -> Rows<'_, Policy, StorageError> {
+        self.decoded(Table::Policies, decode_policy)
+    }
+
+    fn corrections(&self) -> Rows<'_, Correction, StorageError> {
+        self.decoded(Table::Corrections, decode_correction)
+    }
+
+    fn refunds(&self) -> Rows<'_, Refund, StorageError> {
+        self.decoded(Table::Refunds, decode_refund)
+    }
+
+    fn orders_by_id(&self) -> Rows<'_, Order, StorageError> {
+        self.decoded(Table::Orders, decode_order)
+    }
+
+    fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), StorageError> {
+        let fill = |insert: Insert<'_>| {
+            // After the tag of its table, a refund has the same key as its payment.
+            let mut refunds = self.scan.rows(Table::Refunds, |key, value| Ok((key[1..].to_vec(), value.to_vec())));
+            let mut next = refunds.next().transpose()?;
+            self.for_each(Table::Payments, |key, payment| {
+                while next.as_ref().is_some_and(|(name, _)| name[..] < key[1..]) {
+                    next = refunds.next().transpose()?;
+                }
+                let refund = next.as_ref().filter(|(name, _)| name[..] == key[1..]).map_or(&[][..], |(_, refund)| refund);
+                insert(decode_payment(payment)?.order.as_bytes().to_vec(), &pair(payment, refund))
+            })
+        };
+        sorted(self.dir, fill, |_, value| {
+            let (payment, refund) = split_pair(value)?;
+            Ok((decode_payment(payment)?, (!refund.is_empty()).then(|| decode_refund(refund)).transpose()?))
+        })
+    }
+
+    fn stampings_by_order(&self) -> Rows<'_, Stamping, StorageError> {
+        self.decoded(Table::Stampings, decode_stamping)
+    }
+
+    fn stampings_by_stamp(&self) -> Rows<'_, Stamping, StorageError> {
+        let fill = |insert: Insert<'_>| {
+            self.for_each(Table::Stampings, |_, value| {
+                let Stamping { series, number, .. } = decode_stamping(value)?;
+                insert([series.as_str().as_bytes(), &number.get().to_be_bytes()].concat(), value)
+            })
+        };
+        sorted(self.dir, fill, |_, value| decode_stamping(value))
+    }
+
+    fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), StorageError> {
+        let fill = |insert: Insert<'_>| {
+            self.for_each(Table::Orders, |key, value| {
+                decode_order(value)?.serials().map_or(Ok(()), |range| insert(range_key(range), key))
+            })
+        };
+        sorted(self.dir, fill, |range, order| Ok((decode_range_key(range).ok_or_else(malformed)?, keys::decode_order(order)?)))
+    }
+
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), StorageError> {
+        let fill = |insert: Insert<'_>| {
+            self.for_each(Table::Payments, |_, value| {
+                let payment = decode_payment(value)?;
+                let id = payment.name.payment_id.as_str().as_bytes();
+                // No name has a space, so it keeps a key from being the prefix of another.
+                payment.alias_names().try_for_each(|alias| insert(format!("{alias} ").into_bytes(), id))
+            })
+        };
+        sorted(self.dir, fill, |alias, id| {
+            let alias = decode_alias_key(alias).ok_or_else(malformed)?;
+            let payment = alias.with_id(keys::decode_alias_value(id)?);
+            Ok((alias, payment))
+        })
+    }
+}
+
+fn pair(first: &[u8], second: &[u8]) -> Vec<u8> {
+    [&first.len().to_be_bytes(), first, second].concat()
+}
+
+fn split_pair(pair: &[u8]) -> Result<(&[u8], &[u8]), StorageError> {
+    pair.split_first_chunk()
+        .and_then(|(length, both)| both.split_at_checked(usize::from_be_bytes(*length)))
+        .ok_or_else(malformed)
+}
+
+fn range_key(SerialRange { series, first, quantity }: SerialRange) -> Vec<u8> {
+    [series.as_str().as_bytes(), &first.get().to_be_bytes(), &quantity.get().to_be_bytes()].concat()
+}
+
+fn decode_range_key(key: &[u8]) -> Option<SerialRange> {
+    let (rest, quantity) = key.split_last_chunk()?;
+    let (series, first) = rest.split_last_chunk()?;
+    Some(SerialRange {
+        series: SeriesCode::new(str::from_utf8(series).ok()?).ok()?,
+        first: StampNumber::new(u64::from_be_bytes(*first)).ok()?,
+        quantity: Quantity::new(u32::from_be_bytes(*quantity)).ok()?,
+    })
+}
+
+fn decode_alias_key(key: &[u8]) -> Option<PaymentName> {
+    let (gateway, id) = str::from_utf8(key).ok()?.trim_end().split_once('/')?;
+    Some(PaymentName { gateway: Gateway::new(gateway).ok()?, payment_id: PaymentId::new(id).ok()? })
+}
+
+fn malformed() -> StorageError {
+    corrupt("a temporary file", "a sorted row is malformed")
+}
