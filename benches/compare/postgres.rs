@@ -21,6 +21,8 @@ use crate::support::{machine, process, settings};
 const NOBODY: u32 = 65_534;
 /// A standby refuses to start with fewer connections than `initdb` had.
 const SPARE_CONNECTIONS: usize = 100;
+/// pgbench's time limit includes connecting, so it is extended at this rate.
+const CONNECTS_PER_SECOND: u64 = 64;
 const SERVERS: [&str; 3] = ["primary", "standby1", "standby2"];
 const SETTINGS: [&str; 14] = [
     "listen_addresses=127.0.0.1",
@@ -139,7 +141,9 @@ impl Postgres {
         let (script_path, logs) = (self.folder.path().join("script.sql"), TempDir::new()?);
         fs::write(&script_path, script)?;
         let limit = match plan {
-            Plan::Time { warm_up, length } => format!("--time={}", (warm_up + length).as_secs()),
+            Plan::Time { warm_up, length } => {
+                format!("--time={}", (warm_up + length).as_secs() + callers as u64 / CONNECTS_PER_SECOND)
+            }
             Plan::Orders(orders) => format!("--transactions={}", orders.div_ceil((callers * size) as u64)),
         };
         let mut pgbench = program("pgbench");
