@@ -216,11 +216,11 @@ mod tests {
 
     #[test]
     fn ids_are_numbered_in_order() {
-        assert_eq!(Invariant::ALL.len(), 27);
+        assert_eq!(Invariant::ALL.len(), 28);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V28", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V29", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]
