@@ -47,7 +47,7 @@ pub enum Bug {
     LeadWithStalledDisk = 16,
     /// Announces the gaps of a restore, but does not make them.
     RestoreSkipsSerialRule = 17,
-    /// Takes a payment for new once it has left the in-memory cache.
+    /// Takes a payment for new once it has left the write buffer.
     ForgetUncachedPayments = 18,
 }
 

@@ -53,8 +53,10 @@ pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
 pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// Table files above which small ones are merged. Each stays open, and is part of every snapshot.
 pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
+/// The same after the flush of a buffer that was not full.
+pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
 /// Neighbours that are worth merging even if the result is still small.
-pub const LEDGER_MERGE_FILES_MIN: usize = 32;
+pub const LEDGER_MERGE_FILES_MIN: usize = 8;
 /// Level-0 files that trigger a compaction: about eight flushes. Each compaction rewrites a table's
 /// part of the next level, which favours a high value, but each look-up of a random id probes the
 /// filters of all its table's files.

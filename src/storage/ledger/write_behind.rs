@@ -115,9 +115,12 @@ impl WriteBehind {
         self.spare = self.layers.buffers.pop().map(|flushed| flushed.buffer);
         self.layers = Layers::new(self.layers.buffers[0].clone(), &generation);
         self.empty.take();
+        // Under load, buffers fill up, and merging can wait.
+        let is_busy =
+            self.spare.as_ref().is_some_and(|flushed| flushed.size_bytes() >= generation.memory.ledger_buffer_bytes());
+        let files_max = if is_busy { limits::LEDGER_UNMERGED_FILES_MAX } else { limits::LEDGER_QUIET_UNMERGED_FILES_MAX };
         if self.merging.as_ref().is_none_or(JoinHandle::is_finished) {
-            self.merging =
-                Some(spawn("ledger-merge", move || merge_small_files(&generation, limits::LEDGER_UNMERGED_FILES_MAX))?);
+            self.merging = Some(spawn("ledger-merge", move || merge_small_files(&generation, files_max))?);
         }
         Ok(())
     }
