@@ -63,6 +63,8 @@ pub struct Node {
     drill: Renewing<DrillClient>,
     control: Control,
     state: ProcessState,
+    /// Held from the request of a status until it is in the history.
+    pub(super) sampling: tokio::sync::Mutex<()>,
 }
 
 impl Node {
@@ -70,7 +72,7 @@ impl Node {
         let admin = Renewing::new(&address, |address| admin_client(&address.admin, &address.door));
         let drill = Renewing::new(&address, |address| drill_client(&address.admin, &address.door));
         let life = ProcessState::new(address.node, admin, recorder);
-        Self { address, drill, control, state: life }
+        Self { address, drill, control, state: life, sampling: tokio::sync::Mutex::default() }
     }
 
     #[must_use]

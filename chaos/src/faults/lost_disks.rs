@@ -76,8 +76,7 @@ impl Injection<'_> {
                 }
                 None => {}
             }
-            if let Some(status) = node.status().await {
-                collect::record_status(id, &status, self.recorder)?;
+            if let Some(status) = collect::recorded_status(node, self.recorder).await? {
                 if takes_part(&status) {
                     let role = wire::node_role(status.role).name();
                     return Ok(Err(format!("node {id} lost its disk, but still takes part as a {role}")));
@@ -116,8 +115,7 @@ impl Injection<'_> {
     ) -> anyhow::Result<u64> {
         let (id, fault, end) = (node.id(), self.fault.number, Instant::now() + within);
         while Instant::now() < end && node.is_running() {
-            if let Some(status) = node.status().await.filter(&accept) {
-                collect::record_status(id, &status, self.recorder)?;
+            if let Some(status) = collect::recorded_status(node, self.recorder).await?.filter(&accept) {
                 return Ok(status.node_id);
             }
             sleep(POLL_INTERVAL).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
@@ -59,10 +59,23 @@ pub async fn watch_footprints(
 /// # Errors
 /// The history can no longer be written.
 pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
-    match node.status().await {
-        Some(status) => record_status(node.id(), &status, recorder),
-        None => Ok(()),
-    }
+    recorded_status(node, recorder).await.map(drop)
+}
+
+/// Asks for a node's status, and records it if the node responds.
+pub(crate) async fn recorded_status(node: &Node, recorder: &Recorder) -> Result<Option<GetStatusResponse>, HistoryClosed> {
+    in_turn(&node.sampling, node.status(), |status| record_status(node.id(), status, recorder)).await
+}
+
+/// The checker takes a node's samples to be in the order in which the node made them. The responses
+/// to overlapping calls can arrive in any order, so one call runs at a time.
+async fn in_turn<T>(
+    turn: &Mutex<()>,
+    call: impl Future<Output = Option<T>>,
+    record: impl FnOnce(&T) -> Result<(), HistoryClosed>,
+) -> Result<Option<T>, HistoryClosed> {
+    let _turn = turn.lock().await;
+    call.await.map(|response| record(&response).map(|()| response)).transpose()
 }
 
 /// Records a status that the node has just returned.
@@ -138,6 +151,24 @@ fn digests_to_keep(digests: &[IndexDigest]) -> Vec<(u64, Text)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn slow_response_is_not_recorded_after_a_newer_one() {
+        let (turn, committed, recorded) = (Mutex::default(), &std::cell::Cell::new(80), &std::cell::RefCell::new(Vec::new()));
+        let sample = |delay_ms| {
+            let call = async move {
+                let index = committed.replace(committed.get() + 1);
+                tokio::time::sleep(std::time::Duration::from_millis(delay_ms)).await;
+                Some(index)
+            };
+            in_turn(&turn, call, |index| {
+                recorded.borrow_mut().push(*index);
+                Ok(())
+            })
+        };
+        tokio::try_join!(sample(20), sample(0)).unwrap();
+        assert_eq!(*recorded.borrow(), [80, 81]);
+    }
 
     #[test]
     fn omitted_index_is_kept_with_empty_digest() {
