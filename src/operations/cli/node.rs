@@ -29,8 +29,9 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
         telemetry::write(format!("{failure}\n").as_bytes());
     }
     telemetry::flush();
-    // The caller would print the failure directly, which blocks if standard error is not read.
-    ended.map_err(|failure| std::process::exit(failure.code.number().into()))
+    // Returning would print the failure directly, which blocks if standard error is not read. An
+    // ordinary exit would destroy RocksDB's static objects under a running flush, which crashes.
+    signal_hook::low_level::exit(ended.map_or_else(|failure| failure.code.number().into(), |()| 0))
 }
 
 fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {

@@ -77,6 +77,19 @@ fn undecodable_applied_entry_is_fatal_on_export() {
     assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT, "{}", cluster.log(1));
 }
 
+/// A running flush would crash on RocksDB's destroyed objects, and hide the exit code.
+#[test]
+#[cfg(target_env = "gnu")]
+fn fatal_exit_runs_no_static_destructors() {
+    let mut cluster = running_alone();
+    cluster.kill(1);
+    std::fs::write(cluster.data_dir(1).join("ledger/CURRENT"), "damaged").unwrap();
+    cluster.start_in(1, &[("LD_DEBUG", "files".as_ref())]);
+    assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT);
+    let log = cluster.log(1);
+    assert!(log.contains("calling init") && !log.contains("calling fini"), "{log}");
+}
+
 fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
 }
