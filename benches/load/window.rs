@@ -43,8 +43,8 @@ pub struct Window {
 }
 
 impl Window {
-    /// `passes` of `size` orders each are timed from the start of the load. One that spans the end
-    /// of the warm-up counts in proportion.
+    /// `passes` of `size` orders each are timed from the start of the load. A pass that begins
+    /// during the warm-up counts only with its share after it.
     pub fn of(passes: &[Range<Duration>], size: usize, warm_up: Duration) -> Self {
         let mut window = Self { completed: (passes.len() * size) as u64, ..Self::default() };
         for pass in passes.iter().filter(|pass| pass.end > warm_up) {

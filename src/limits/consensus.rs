@@ -90,8 +90,8 @@ pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
 pub const SNAPSHOT_RATE_DEFAULT: u64 = 64 << 20;
 /// The lowest rate. Several chunks fit in [`SNAPSHOT_STALL_TIMEOUT`].
 pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
-/// How long a transfer, or the replication after it, may make no progress. It allows for the sync
-/// of a whole table on a slow disk.
+/// How long a transfer, or the replication after it, may make no progress. A slow disk must be
+/// able to sync one table file in this time.
 pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The same with a peer of release 0.1.0, which is silent while it scans the whole ledger.
 pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);

@@ -6,8 +6,8 @@
 //!
 //! Entries before `tail.start` are on disk; the rest are in memory. All writes go through the
 //! store's single FIFO. The vote is synced before `save_vote` returns. The commit position may be
-//! lost: it is written with the next append, or by [`RaftLog::save_committed_now`] if there is
-//! none.
+//! lost: it is written without a sync when it reaches the last entry, and otherwise with the next
+//! append or by [`RaftLog::save_committed_now`].
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
