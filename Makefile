@@ -61,6 +61,8 @@ CNI_VERSION := 1.3.0
 CNI := $(CACHE)/cni-plugins-$(CNI_VERSION)
 KUBERNETES_PATH := $(HELM)/bin:$(KUBERNETES_CLIENT)/bin:$(KUBERNETES_SERVER)/bin:$(ETCD)/bin:$(COREDNS)/bin:$(CNI)/lib/cni
 PYTHON_TOOLS := $(CACHE)/tools/python
+# Is newer than tests/requirements.txt once those are installed.
+PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
 # The latest release, from which `make upgrade-drill` upgrades.
@@ -89,7 +91,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -117,10 +119,10 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs grpcurl kubernetes drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs grpcurl kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# Some tests run the other package's program, which cargo builds only for a test of that package.
 	$(CARGO) test $(ALL) --no-run --test tidy --test checker
-	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
+	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -128,7 +130,7 @@ demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_
 cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) $(PYTHON_TOOLS)/bin/mypy ## Check format, lints, docs and licences; writes nothing to the tree
+verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) ## Check format, lints, docs and licences; writes nothing to the tree
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh
@@ -247,11 +249,12 @@ $(RELEASED): | libclang $(ROCKSDB_CHOICE)
 $(CARGO_DENY):
 	cargo install cargo-deny --version $(CARGO_DENY_VERSION) --locked --root $(CACHE)/tools
 
-$(PYTHON_TOOLS)/bin/mypy:
+$(PYTHON_INSTALLED): tests/requirements.txt
 	@.ci/need python3 python3 python3 python
 	@python3 -c 'import ensurepip' 2>/dev/null || .ci/need - python3-venv python3
 	python3 -m venv $(PYTHON_TOOLS)
-	$(PYTHON_TOOLS)/bin/pip install --quiet ruff==0.14.0 mypy==1.18.2
+	$(PYTHON_TOOLS)/bin/pip install --quiet --requirement $<
+	touch $@
 
 $(CARGO_MUTANTS):
 	cargo install cargo-mutants --version $(CARGO_MUTANTS_VERSION) --locked --root $(CACHE)/tools
@@ -275,6 +278,9 @@ libclang:
 # Debian's prometheus package also starts a server where systemd runs; nothing here needs that one.
 prometheus:
 	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
+
+python-tools:
+	@$(MAKE) --silent $(PYTHON_INSTALLED) || true
 
 seaweedfs:
 	@.ci/prebuilt-tool seaweedfs $(SEAWEEDFS_VERSION) $(SEAWEEDFS) weed version || true

@@ -3,34 +3,27 @@
 //! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
 //! all go through [`Handler`].
 
+mod stream;
+mod verify;
+
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use futures_util::StreamExt;
-use futures_util::stream::{self, BoxStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tonic::{Code, Request, Response, Status, Streaming};
+use futures_util::stream::BoxStream;
+use tokio::sync::watch;
+use tonic::{Request, Response, Status, Streaming};
 
-use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::ledger::payment_ids;
-use crate::domain::serial_code::{self, Forged};
-use crate::domain::{
-    Caller, DocumentDigest, LedgerView, Payment, PaymentName, Role, SeriesCode, StampNumber, drill, restore, serial_keys,
-};
-use crate::limits;
+use crate::domain::{Caller, LedgerView, Payment, PaymentName, Role};
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
-use crate::storage::codec::corrupt;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{CodeBudget, Handler};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::metrics::{Call, CallMetrics};
+use crate::transport::metrics::CallMetrics;
 use crate::transport::security::Rights;
 use crate::transport::wire::{self, deadline, validate};
-
-/// A serial code starts with its series code.
-const SERIES_CHARS: usize = 3;
 
 pub struct Issuance<N> {
     handler: Handler<N>,
@@ -43,69 +36,6 @@ impl<N: LedgerNode> Issuance<N> {
     #[must_use]
     pub fn new(handler: Handler<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
         Self { handler, calls, stop }
-    }
-}
-
-impl<N: LedgerNode> Issuance<N> {
-    /// Looks up a code that one of this node's keys verifies. Unless that is the key of its series,
-    /// the code is forged. A gap is the exception: a lost history may have used another key.
-    async fn serial_status(
-        &self,
-        code: &str,
-        (series, number): (SeriesCode, StampNumber),
-        document: Option<DocumentDigest>,
-        rights: &Rights,
-        consistency: Consistency,
-        within: Duration,
-    ) -> Result<v1::VerifySerialResponse, Failure> {
-        let stamp = v1::VerifySerialResponse { series_code: series.to_string(), number: number.get(), ..Default::default() };
-        let look_up = move |view: &N::View| {
-            let Some(holder) = view.holder(series, number)? else {
-                let series = view.series(series)?;
-                let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
-                return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
-            };
-            let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
-            let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
-            let stamping = match view.document(series, number)? {
-                Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
-                None => None,
-            };
-            Ok((view.series(series)?, Ok((order, stamping))))
-        };
-        let with_keys = move |view: &N::View| {
-            let (series, held) = look_up(view)?;
-            Ok((serial_keys::of_records(&view.totals()?, series.as_ref()), series, held))
-        };
-        let (mark, (keys, series, held)) = self.handler.read(consistency, within, with_keys).await?;
-        self.handler.cache_ledger_keys(&keys, consistency);
-        if let Some(series) = series
-            && serial_code::verify(self.handler.cache_key_check(&series)?, code).is_err()
-            && !matches!(held, Err(v1::SerialStatus::Gap))
-        {
-            return Ok(forged());
-        }
-        let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
-        let (order, stamping) = match held {
-            Ok(held) => held,
-            Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
-        };
-        // The id would let anyone who reads a code off a document find the buyer's other stamps.
-        if rights.sees_account(&order.account) {
-            response.order_id = order.id.to_string();
-        }
-        response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
-        if let Some(at) = order.voided_at(number) {
-            response.set_status(v1::SerialStatus::Voided);
-            response.voided_at_ms = wire::ms(at.0);
-        } else if let Some(stamping) = stamping {
-            response.set_status(v1::SerialStatus::Stamped);
-            response.stamped_at_ms = wire::ms(stamping.at.0);
-            response.document_matches = document == Some(stamping.document);
-        } else {
-            response.set_status(v1::SerialStatus::Issued);
-        }
-        Ok(response)
     }
 }
 
@@ -126,10 +56,6 @@ fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<C
 /// Error for a reply that belongs to another kind of command, which is a bug.
 fn unexpected_reply() -> Status {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
-}
-
-fn forged() -> v1::VerifySerialResponse {
-    v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
 }
 
 #[tonic::async_trait]
@@ -283,31 +209,9 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::VerifySerialRequest>,
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
-        self.calls
-            .verify_serial
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let until = Instant::now() + within;
-                let (rights, request) = (Rights::of(&request), request.get_ref());
-                let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
-                let document = validate::optional_document(&request.document_sha256).map_err(Failure::from)?;
-                let mut verdicts = self.handler.keys().keys().map(|key| serial_code::verify(key, &request.code));
-                let response = match verdicts.find(|verdict| *verdict != Err(Forged::NotOurs)) {
-                    Some(Ok(stamp)) => self.serial_status(&request.code, stamp, document, &rights, consistency, within).await?,
-                    Some(Err(_)) => forged(),
-                    None if serial_code::verify(&drill::SERIAL_KEY, &request.code).is_ok() => {
-                        v1::VerifySerialResponse { status: v1::SerialStatus::Test.into(), ..Default::default() }
-                    }
-                    None => {
-                        if let Some(Ok(series)) = request.code.get(..SERIES_CHARS).map(SeriesCode::new) {
-                            self.handler.check_all_keys(series, until).await?;
-                        }
-                        forged()
-                    }
-                };
-                Ok(Response::new(response))
-            })
-            .await
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let verified = async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
+        self.calls.verify_serial.count(verified).await
     }
 
     async fn submit_batch(
@@ -331,91 +235,6 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<Streaming<v1::SubmitBatchRequest>>,
     ) -> Result<Response<Self::SubmitStreamStream>, Status> {
-        let call = self.calls.submit_stream.start();
-        let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
-        let rights = Rights::of(&request);
-        let batches = admitted_batches(request.into_inner(), self.stop.clone());
-        let (handler, order) = (self.handler.clone(), StreamOrder::default());
-        // The client's reading drives the stream: with this many responses unread, no further batch
-        // is accepted. Other clients are not affected. Batches are first polled in arrival order.
-        let responses = batches
-            .map(move |batch| handle_batch(handler.clone(), rights.clone(), order.clone(), batch, ends))
-            .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
-        Ok(Response::new(defer_error(responses.boxed(), call)))
+        Ok(Response::new(self.respond_to_stream(request)))
     }
-}
-
-/// An admitted batch, with its share of the stream's in-flight limit, held until it is answered.
-type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
-
-async fn handle_batch<N: LedgerNode>(
-    handler: Handler<N>,
-    rights: Rights,
-    order: StreamOrder,
-    batch: Result<AdmittedBatch, Status>,
-    ends: Option<Instant>,
-) -> Result<v1::SubmitBatchResponse, Status> {
-    let (batch, _share) = batch?;
-    let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| ends.saturating_duration_since(Instant::now()));
-    Ok(handler.submit_batch(batch, &rights, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
-}
-
-/// Yields a stream's batches until one is rejected as a whole, the port closes or the client
-/// finishes. Each batch waits until its commands fit the in-flight limit, and later batches wait at
-/// the client.
-fn admitted_batches(
-    incoming: Streaming<v1::SubmitBatchRequest>,
-    stop: watch::Receiver<bool>,
-) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
-    let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
-    let batches = stream::unfold(Some((incoming, stop)), |state| async move {
-        let (mut incoming, mut stop) = state?;
-        let next = tokio::select! {
-            biased;
-            // A dropped sender is not a stop signal, so keep reading.
-            Ok(_) = stop.wait_for(|stop| *stop) => {
-                Err(Failure::new(Reason::Draining, "the node is stopping: later batches were not read").status())
-            }
-            next = incoming.message() => match next.transpose()? {
-                Ok(batch) => match validate::batch_size(batch.commands.len()) {
-                    Ok(()) => Ok(batch),
-                    Err(bad) => Err(Failure::from(bad).status()),
-                },
-                Err(status) => Err(status),
-            },
-        };
-        let rest = next.is_ok().then_some((incoming, stop));
-        Some((next, rest))
-    });
-    batches.then(move |batch| {
-        let in_flight = in_flight.clone();
-        async move {
-            let batch = batch?;
-            // At most `BATCH_COMMANDS_MAX`, so the permits always become available eventually.
-            let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
-            let share = in_flight.acquire_many_owned(commands).await.expect("the semaphore is never closed");
-            Ok((batch, share))
-        }
-    })
-}
-
-/// Defers the error that ends the stream until the batches in flight have been answered.
-fn defer_error(
-    responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
-    call: Call,
-) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
-    let state = (responses, Some(call), None::<Status>);
-    stream::unfold(state, |(mut responses, mut call, mut error)| async move {
-        loop {
-            match responses.next().await {
-                Some(Ok(response)) => return Some((Ok(response), (responses, call, error))),
-                Some(Err(status)) => error = Some(status),
-                None => {
-                    call.take()?.end(error.as_ref().map_or(Code::Ok, Status::code));
-                    return error.take().map(|status| (Err(status), (responses, None, None)));
-                }
-            }
-        }
-    })
-    .boxed()
 }

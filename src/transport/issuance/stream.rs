@@ -1,0 +1,114 @@
+//! `SubmitStream`: batches that are pipelined on one call, with a limit on those in flight.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::StreamExt;
+use futures_util::stream::{self, BoxStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tonic::{Code, Request, Status, Streaming};
+
+use super::Issuance;
+use crate::consensus::StreamOrder;
+use crate::limits;
+use crate::proto::v1;
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::Handler;
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::metrics::Call;
+use crate::transport::security::Rights;
+use crate::transport::wire::{deadline, validate};
+
+impl<N: LedgerNode> Issuance<N> {
+    pub(super) fn respond_to_stream(
+        &self,
+        request: Request<Streaming<v1::SubmitBatchRequest>>,
+    ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
+        let call = self.calls.submit_stream.start();
+        let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
+        let rights = Rights::of(&request);
+        let batches = admitted_batches(request.into_inner(), self.stop.clone());
+        let (handler, order) = (self.handler.clone(), StreamOrder::default());
+        // The client's reading drives the stream: with this many responses unread, no further batch
+        // is accepted. Other clients are not affected. Batches are first polled in arrival order.
+        let responses = batches
+            .map(move |batch| handle_batch(handler.clone(), rights.clone(), order.clone(), batch, ends))
+            .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
+        defer_error(responses.boxed(), call)
+    }
+}
+
+/// An admitted batch, with its share of the stream's in-flight limit, held until it is answered.
+type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
+
+async fn handle_batch<N: LedgerNode>(
+    handler: Handler<N>,
+    rights: Rights,
+    order: StreamOrder,
+    batch: Result<AdmittedBatch, Status>,
+    ends: Option<Instant>,
+) -> Result<v1::SubmitBatchResponse, Status> {
+    let (batch, _share) = batch?;
+    let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| ends.saturating_duration_since(Instant::now()));
+    Ok(handler.submit_batch(batch, &rights, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
+}
+
+/// Yields a stream's batches until one is rejected as a whole, the port closes or the client
+/// finishes. Each batch waits until its commands fit the in-flight limit, and later batches wait at
+/// the client.
+fn admitted_batches(
+    incoming: Streaming<v1::SubmitBatchRequest>,
+    stop: watch::Receiver<bool>,
+) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
+    let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
+    let batches = stream::unfold(Some((incoming, stop)), |state| async move {
+        let (mut incoming, mut stop) = state?;
+        let next = tokio::select! {
+            biased;
+            // A dropped sender is not a stop signal, so keep reading.
+            Ok(_) = stop.wait_for(|stop| *stop) => {
+                Err(Failure::new(Reason::Draining, "the node is stopping: later batches were not read").status())
+            }
+            next = incoming.message() => match next.transpose()? {
+                Ok(batch) => match validate::batch_size(batch.commands.len()) {
+                    Ok(()) => Ok(batch),
+                    Err(bad) => Err(Failure::from(bad).status()),
+                },
+                Err(status) => Err(status),
+            },
+        };
+        let rest = next.is_ok().then_some((incoming, stop));
+        Some((next, rest))
+    });
+    batches.then(move |batch| {
+        let in_flight = in_flight.clone();
+        async move {
+            let batch = batch?;
+            // At most `BATCH_COMMANDS_MAX`, so the permits always become available eventually.
+            let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
+            let share = in_flight.acquire_many_owned(commands).await.expect("the semaphore is never closed");
+            Ok((batch, share))
+        }
+    })
+}
+
+/// Defers the error that ends the stream until the batches in flight have been answered.
+fn defer_error(
+    responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
+    call: Call,
+) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
+    let state = (responses, Some(call), None::<Status>);
+    stream::unfold(state, |(mut responses, mut call, mut error)| async move {
+        loop {
+            match responses.next().await {
+                Some(Ok(response)) => return Some((Ok(response), (responses, call, error))),
+                Some(Err(status)) => error = Some(status),
+                None => {
+                    call.take()?.end(error.as_ref().map_or(Code::Ok, Status::code));
+                    return error.take().map(|status| (Err(status), (responses, None, None)));
+                }
+            }
+        }
+    })
+    .boxed()
+}

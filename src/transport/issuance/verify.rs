@@ -1,0 +1,109 @@
+//! Verification of a printed code: its tag, then the state of its stamp in the ledger.
+
+use std::time::{Duration, Instant};
+
+use super::Issuance;
+use crate::consensus::Consistency;
+use crate::domain::serial_code::{self, Forged};
+use crate::domain::{DocumentDigest, LedgerView, SeriesCode, StampNumber, drill, restore, serial_keys};
+use crate::proto::v1;
+use crate::storage::codec::corrupt;
+use crate::transport::errors::Failure;
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::Rights;
+use crate::transport::wire::{self, validate};
+
+/// A serial code starts with its series code.
+const SERIES_CHARS: usize = 3;
+
+impl<N: LedgerNode> Issuance<N> {
+    pub(super) async fn verify(
+        &self,
+        request: &v1::VerifySerialRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::VerifySerialResponse, Failure> {
+        let until = Instant::now() + within;
+        let consistency = validate::consistency(request.consistency)?;
+        let document = validate::optional_document(&request.document_sha256)?;
+        let mut verdicts = self.handler.keys().keys().map(|key| serial_code::verify(key, &request.code));
+        Ok(match verdicts.find(|verdict| *verdict != Err(Forged::NotOurs)) {
+            Some(Ok(stamp)) => self.serial_status(&request.code, stamp, document, rights, consistency, within).await?,
+            Some(Err(_)) => forged(),
+            None if serial_code::verify(&drill::SERIAL_KEY, &request.code).is_ok() => {
+                v1::VerifySerialResponse { status: v1::SerialStatus::Test.into(), ..Default::default() }
+            }
+            None => {
+                if let Some(Ok(series)) = request.code.get(..SERIES_CHARS).map(SeriesCode::new) {
+                    self.handler.check_all_keys(series, until).await?;
+                }
+                forged()
+            }
+        })
+    }
+
+    /// Looks up a code that one of this node's keys verifies. Unless that is the key of its series,
+    /// the code is forged. A gap is the exception: a lost history may have used another key.
+    async fn serial_status(
+        &self,
+        code: &str,
+        (series, number): (SeriesCode, StampNumber),
+        document: Option<DocumentDigest>,
+        rights: &Rights,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<v1::VerifySerialResponse, Failure> {
+        let stamp = v1::VerifySerialResponse { series_code: series.to_string(), number: number.get(), ..Default::default() };
+        let look_up = move |view: &N::View| {
+            let Some(holder) = view.holder(series, number)? else {
+                let series = view.series(series)?;
+                let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
+                return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
+            };
+            let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
+            let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
+            let stamping = match view.document(series, number)? {
+                Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
+                None => None,
+            };
+            Ok((view.series(series)?, Ok((order, stamping))))
+        };
+        let with_keys = move |view: &N::View| {
+            let (series, held) = look_up(view)?;
+            Ok((serial_keys::of_records(&view.totals()?, series.as_ref()), series, held))
+        };
+        let (mark, (keys, series, held)) = self.handler.read(consistency, within, with_keys).await?;
+        self.handler.cache_ledger_keys(&keys, consistency);
+        if let Some(series) = series
+            && serial_code::verify(self.handler.cache_key_check(&series)?, code).is_err()
+            && !matches!(held, Err(v1::SerialStatus::Gap))
+        {
+            return Ok(forged());
+        }
+        let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
+        let (order, stamping) = match held {
+            Ok(held) => held,
+            Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
+        };
+        // The id would let anyone who reads a code off a document find the buyer's other stamps.
+        if rights.sees_account(&order.account) {
+            response.order_id = order.id.to_string();
+        }
+        response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
+        if let Some(at) = order.voided_at(number) {
+            response.set_status(v1::SerialStatus::Voided);
+            response.voided_at_ms = wire::ms(at.0);
+        } else if let Some(stamping) = stamping {
+            response.set_status(v1::SerialStatus::Stamped);
+            response.stamped_at_ms = wire::ms(stamping.at.0);
+            response.document_matches = document == Some(stamping.document);
+        } else {
+            response.set_status(v1::SerialStatus::Issued);
+        }
+        Ok(response)
+    }
+}
+
+fn forged() -> v1::VerifySerialResponse {
+    v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
+}
