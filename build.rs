@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use prost::Message;
 
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
-const FILES: [&str; 10] = [
+const FILES: &[&str] = &[
     "stampede/v1/issuance.proto",
+    "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/backup.proto",
     "stampede/admin/v1/drill_ledger.proto",

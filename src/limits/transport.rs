@@ -20,6 +20,10 @@ pub const RESPONSE_CODES_MAX: u32 = 20_000;
 const _: () = assert!(RESPONSE_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
 /// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
 pub const CODES_PER_YIELD: u32 = 1_000;
+/// Characters of a client's own text that an error quotes.
+pub const QUOTED_CHARS_MAX: usize = 64;
+/// Width of one module of a QR image, in pixels. A stamp's image is then about 400 pixels wide.
+pub const QR_MODULE_PIXELS: u32 = 8;
 
 // Deadlines and retries
 
@@ -64,6 +68,9 @@ pub const CALLS_STAMPING_MAX: usize = 7_168;
 pub const CALLS_READ_MAX: usize = 6_144;
 /// Calls in flight at which new orders, batches and streams are shed.
 pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
+/// Checks of stamps in flight that need no credentials. Each takes about a millisecond, and a flood
+/// of them must not get orders shed.
+pub const PUBLIC_CALLS_MAX: usize = 64;
 /// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
 /// before decoding. Peak load needs about 300. It is well below `CONNECTION_CALLS_MAX`, so that a
 /// connection has capacity left for the payments of its orders.
@@ -101,7 +108,26 @@ pub const SHED_BODIES_MAX: usize = 4_096;
 
 // Connections
 
-/// Concurrent connections on the client port. Each portal keeps a few. With
+/// Open sockets on the client port, including those that have not shown their protocol yet.
+pub const CLIENT_SOCKETS_MAX: usize = 4_096;
+const _: () = assert!(CLIENT_SOCKETS_MAX > CLIENT_CONNECTIONS_MAX + HTTP1_CONNECTIONS_MAX + HTTP1_CONNECTIONS_WAITING_MAX);
+/// HTTP/1.1 connections that the client port, or the admin port, serves at a time. Each has one
+/// request in flight, so this leaves room for payments beside `NEW_ORDER_CALLS_MAX` orders.
+pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
+/// Further HTTP/1.1 connections that wait for their turn. Any others are closed.
+pub const HTTP1_CONNECTIONS_WAITING_MAX: usize = 1_024;
+/// Time that an HTTP/1.1 connection is given to send its request while others wait.
+pub const HTTP1_EVICTION_GRACE: Duration = Duration::from_millis(500);
+/// Timeout for an idle HTTP/1.1 connection, and for its request headers.
+pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// An HTTP/1.1 connection is closed if its client reads nothing of a response for this long.
+pub const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Buffer of an HTTP/1.1 connection, which limits a request's headers. Browsers send a few KiB.
+pub const HTTP1_BUFFER_BYTES_MAX: usize = 64 * 1024;
+/// How long the rest of a refused HTTP/1.1 request is read and discarded. Closing at once would
+/// reset the connection, and a client that is still sending would not see the refusal.
+pub const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
+/// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. With
 /// `PUBLIC_CONNECTION_WINDOW_BYTES` unread on each, they hold 1 GiB.
 pub const CLIENT_CONNECTIONS_MAX: usize = 256;
 /// Concurrent calls per connection. HTTP/2 holds back the rest. It is also the number of calls that

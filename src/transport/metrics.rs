@@ -177,6 +177,10 @@ methods! {
         submit_batch "SubmitBatch" "unary";
         submit_stream "SubmitStream" "bidi_stream";
     }
+    "stampede.v1.StampService" {
+        check_stamp "CheckStamp" "unary";
+        get_stamp_qr "GetStampQr" "unary";
+    }
     "stampede.admin.v1.AdminService" {
         init "Init" "unary";
         get_status "GetStatus" "unary";

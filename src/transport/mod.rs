@@ -5,7 +5,7 @@
 //! input, and only [`errors`] names an error on the wire.
 //!
 //! Services, by port:
-//! - [`issuance`]: `IssuanceService` on the client port.
+//! - [`issuance`]: `IssuanceService` and `StampService` on the client port.
 //! - [`admin`]: `AdminService`, `MemberService`, `KeyService`, `SupportService` and `BackupService`
 //!   on the admin port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
@@ -14,7 +14,8 @@
 //!
 //! Shared parts, in the order in which a client call meets them:
 //! - [`server`]: sets up the gRPC ports, with health checks and reflection.
-//! - `connection`: accepts connections, serves HTTP/2 and bounds send buffers.
+//! - `connection`: accepts connections, serves HTTP/1.1 and HTTP/2, and bounds send buffers.
+//! - `rest`: turns a REST request into a gRPC call, and serves the web pages.
 //! - [`security`]: TLS, authentication, and the table of who may call what.
 //! - `admission`: admission control, with concurrency limits, body limits and load shedding.
 //! - [`wire`]: deadlines, request validation and conversion to protobuf messages.
@@ -36,6 +37,7 @@ pub mod metrics;
 pub mod peer_service;
 pub mod peers;
 mod repeats;
+mod rest;
 pub mod security;
 pub mod server;
 mod snapshot_intake;

@@ -202,8 +202,10 @@ async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
     node.stop().await;
 }
 
-/// Returns true if the node sends its first byte, and false if it closes the connection.
+/// Starts HTTP/2. Returns true if the node sends its first byte, and false if it closes the
+/// connection.
 async fn is_admitted(connection: &mut TcpStream) -> bool {
+    connection.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
     let first = timeout(TEST_TIMEOUT, connection.read(&mut [0; 1])).await.expect("one or the other");
     matches!(first, Ok(1))
 }

@@ -189,7 +189,7 @@ async fn oversized_message_is_rejected_with_the_limit() {
     assert!(status.message().contains("4194304"), "{status:?}");
     let status = streamed(&mut node, batch()).await.unwrap_err();
     assert!(status.code() == Code::OutOfRange && status.message().contains("4194304"), "{status:?}");
-    assert!(status.get_details_error_info().is_none(), "it says nothing of an effect: the library says the same of an answer");
+    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("MESSAGE_TOO_LARGE", "none"), "{status:?}");
     // A single command has a much lower limit.
     let large = v1::PlaceOrderRequest { account_id: "a".repeat(limits::CALL_BYTES_MAX), ..order() };
     let status = node.client.place_order(large).await.unwrap_err();

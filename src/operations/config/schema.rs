@@ -129,7 +129,7 @@ sections! {
     /// Listen addresses. They must be loopback addresses unless `security.tls_dir` or
     /// `security.insecure` is set.
     listen: Listen {
-        /// Client API for portals and gateways (gRPC).
+        /// Client API for portals and gateways (gRPC and REST), and the verification page.
         /// If wrong: portals cannot connect. If any address in this section is already in use, the
         /// node does not start.
         client: SocketAddr = loopback(7700);
@@ -141,7 +141,7 @@ sections! {
         /// If wrong: notifications do not arrive, and buyers who have paid wait for their stamps
         /// until one is redelivered.
         webhook: SocketAddr = loopback(7702);
-        /// Admin API for operators (gRPC).
+        /// Admin API for operators (gRPC), and the console.
         /// If wrong: without roles, anyone who can reach it can remove members and settle refunds.
         /// Keep it off the client network.
         admin: SocketAddr = loopback(7703);
@@ -235,6 +235,11 @@ sections! {
         /// If wrong: a node that lacks one of the ledger's keys is not ready, and neither prints
         /// nor verifies that key's codes.
         more_key_files: Vec<PathBuf> = Kind::Paths;
+        /// Public address of the proxy that publishes the client port's /verify/ pages, such as
+        /// `https://meterai.example`. QR images lead there. If empty, they lead to the address at
+        /// which the portal called the node.
+        /// If wrong: the QR images on stamped documents lead nowhere, and cannot be changed.
+        public_url: String = Kind::OptionalHttpsUrl;
     }
 
     /// Payment gateways that send webhook notifications to this node. Each file has one secret per

@@ -86,7 +86,9 @@ impl Ports {
         let mut outer = JoinSet::new();
         let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
         let (socket_file, local) = config.local_socket().map(SocketFile::bind).transpose()?.unzip();
-        let (client, admin) = (grpc(client, Port::Grpc), Listener { local, ..grpc(admin, Port::Grpc) });
+        let public_url = Some(config.serials.public_url.clone()).filter(|url| !url.is_empty());
+        let client = Listener { public_url, ..grpc(client, Port::Grpc) };
+        let admin = Listener { local, ..grpc(admin, Port::Grpc) };
         let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
         let served = serve_client(client, edge.clone(), calls.clone(), signals(&close_outer));
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);

@@ -18,7 +18,13 @@ use tonic::codegen::Bytes;
 use crate::transport::errors::{Failure, Reason};
 
 /// Length of the gRPC message prefix: a compression flag and the message length.
-const PREFIX_BYTES: usize = 5;
+pub(crate) const PREFIX_BYTES: usize = 5;
+/// The metadata of the error for an oversized request, whose value is the limit.
+pub(crate) const TOO_LARGE_KEY: &str = "bytes_max";
+
+pub(super) fn too_large(bytes_max: usize) -> Failure {
+    Failure::invalid("request", format_args!("must have at most {bytes_max} bytes")).with(TOO_LARGE_KEY, bytes_max)
+}
 
 /// Discards the part of an unwanted body that has already arrived. Returns whether that was all.
 pub(crate) fn discard_received(body: &mut (impl HttpBody + Unpin)) -> bool {
@@ -41,6 +47,7 @@ pub(crate) struct LimitedBody<G> {
 struct BodyLimits {
     bytes_max: usize,
     bytes: usize,
+    is_too_large: bool,
     within: Duration,
     /// Timeout, started the first time that the body has to be waited for.
     timeout: Option<Pin<Box<Sleep>>>,
@@ -49,7 +56,9 @@ struct BodyLimits {
 impl LimitedBody<()> {
     /// Limits a unary call to one message of `bytes_max` that must arrive `within` the timeout.
     pub(crate) fn unary(inner: Body, bytes_max: usize, within: Duration) -> Self {
-        Self { inner, bounds: Some(BodyLimits { bytes_max, bytes: 0, within, timeout: None }), _guard: () }
+        // A body whose declared length is too large is rejected before any of it is read.
+        let is_too_large = inner.size_hint().lower() > (bytes_max + PREFIX_BYTES) as u64;
+        Self { inner, bounds: Some(BodyLimits { bytes_max, bytes: 0, is_too_large, within, timeout: None }), _guard: () }
     }
 }
 
@@ -68,8 +77,7 @@ impl BodyLimits {
     fn add_bytes(&mut self, bytes: usize) -> Result<(), Status> {
         self.bytes += bytes;
         if self.bytes > self.bytes_max + PREFIX_BYTES {
-            let limit = format_args!("must have at most {} bytes", self.bytes_max);
-            return Err(Failure::invalid("request", limit).status());
+            return Err(too_large(self.bytes_max).status());
         }
         Ok(())
     }
@@ -91,6 +99,9 @@ impl<G: Send + Unpin> HttpBody for LimitedBody<G> {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<hyper::body::Frame<Bytes>, Status>>> {
+        if let Some(bounds) = self.bounds.as_ref().filter(|bounds| bounds.is_too_large) {
+            return Poll::Ready(Some(Err(too_large(bounds.bytes_max).status())));
+        }
         let polled = Pin::new(&mut self.inner).poll_frame(context);
         let Some(bounds) = &mut self.bounds else { return polled };
         match polled {

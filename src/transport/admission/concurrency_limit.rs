@@ -26,13 +26,23 @@ pub(crate) enum CallKind {
     Stream,
     /// A payment gateway's webhook notification. It has the priority of a confirmation.
     Webhook,
+    /// A check of a stamp that needs no credentials. It is shed first.
+    Public,
 }
 
-pub(crate) const KINDS: usize = 7;
+pub(crate) const KINDS: usize = 8;
 
 impl CallKind {
-    pub(crate) const ALL: [Self; KINDS] =
-        [Self::Confirmation, Self::Stamping, Self::Read, Self::NewOrder, Self::Batch, Self::Stream, Self::Webhook];
+    pub(crate) const ALL: [Self; KINDS] = [
+        Self::Confirmation,
+        Self::Stamping,
+        Self::Read,
+        Self::NewOrder,
+        Self::Batch,
+        Self::Stream,
+        Self::Webhook,
+        Self::Public,
+    ];
 
     /// Classifies a call by the method name in its path.
     pub(crate) fn from_method(method: &str) -> Self {
@@ -42,6 +52,7 @@ impl CallKind {
             "PlaceOrder" => Self::NewOrder,
             "SubmitBatch" => Self::Batch,
             "SubmitStream" => Self::Stream,
+            "CheckStamp" => Self::Public,
             _ => Self::Read,
         }
     }
@@ -52,7 +63,7 @@ impl CallKind {
         match self {
             Self::Confirmation | Self::Webhook => Some(PriorityClass::Confirmation),
             Self::Stamping => Some(PriorityClass::Stamping),
-            Self::Read => None,
+            Self::Read | Self::Public => None,
             Self::NewOrder => Some(PriorityClass::NewOrder),
             Self::Batch | Self::Stream => Some(PriorityClass::Batch),
         }
@@ -68,6 +79,7 @@ impl CallKind {
             Self::Batch => (limits::CALLS_NEW_ORDER_MAX, limits::CALLS_MAX),
             Self::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
             Self::Webhook => (limits::CALLS_MAX, limits::WEBHOOKS_IN_FLIGHT_MAX),
+            Self::Public => (limits::CALLS_NEW_ORDER_MAX, limits::PUBLIC_CALLS_MAX),
         };
         CallLimits { all_max, own_max }
     }
@@ -80,6 +92,7 @@ impl CallKind {
             Self::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
             Self::Stream => format!("{own_max} streams are already open"),
             Self::Webhook => format!("{own_max} webhook notifications are in flight"),
+            Self::Public => format!("{own_max} public checks are in flight"),
         };
         format!("{own_limit}, or too many calls are in flight in total")
     }

@@ -22,7 +22,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::FutureExt;
+use futures_util::{FutureExt, TryFutureExt};
 use http_body_util::{BodyExt, Full};
 use hyper::{HeaderMap, Request, Response};
 use tokio::sync::Semaphore;
@@ -35,13 +35,13 @@ use crate::consensus::{RetryReason, SubmitError};
 use crate::limits;
 use crate::transport::admission::body_limit::{LimitedBody, discard_received};
 use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter, KINDS, Permit};
+use crate::transport::admission::decoder::Decoder;
 use crate::transport::connection::http2::{CallResponse, headers_only_response};
-use crate::transport::errors::{Failure, Reason};
+use crate::transport::errors::{Failure, Reason, of_library};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::{CallMetrics, MethodCalls};
 use crate::transport::wire::deadline;
 
-pub(crate) const SERVICE: &str = "/stampede.v1.IssuanceService/";
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
 
 /// Load-shedding layer in front of the service `S`.
@@ -109,6 +109,10 @@ impl<S> LoadShed<S> {
     }
 }
 
+fn method_of<B>(request: &Request<B>) -> &str {
+    request.uri().path().rsplit('/').next().unwrap_or_default()
+}
+
 fn status_headers(status: &Status) -> HeaderMap {
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE.0, CONTENT_TYPE.1.parse().expect("a valid header value"));
@@ -153,6 +157,8 @@ impl Shared {
             &calls.verify_serial,
             &calls.submit_batch,
             &calls.submit_stream,
+            &calls.check_stamp,
+            &calls.get_stamp_qr,
         ];
         methods.into_iter().find(|counted| counted.method == method)
     }
@@ -168,7 +174,7 @@ where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let method = request.uri().path().strip_prefix(SERVICE).unwrap_or_default();
+        let method = method_of(&request);
         let kind = CallKind::from_method(method);
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
             return self.reject(self.shared.reject_disk_low(method), request.into_body());
@@ -178,23 +184,31 @@ where
             // A stream's body does not end before the response, so do not wait for it.
             return if kind == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) };
         };
-        let request = request.map(Body::new);
+        let mut request = request.map(Body::new);
         if kind == CallKind::Batch {
-            return Ok(self.clone().call_batch(request, permit).boxed());
+            return Ok(self.clone().call_batch(request, permit).map_ok(of_library::explain).boxed());
         }
         let mut inner = self.inner.clone();
         if kind == CallKind::Stream {
             // A stream outlives the start of its response, so the body holds the permit.
-            return Ok(inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed())).boxed());
+            let served = inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
+            return Ok(served.map_ok(of_library::explain).boxed());
         }
         let within = deadline::body_timeout(request.headers());
-        let served = inner.call(request.map(|body| LimitedBody::unary(body, limits::CALL_BYTES_MAX, within).boxed()));
+        let decoder = Decoder::take_from(&mut request);
+        let served = inner.call(request.map(|body| {
+            let body = LimitedBody::unary(body, limits::CALL_BYTES_MAX, within).boxed();
+            match decoder {
+                Some(decoder) => decoder.decode_lazily(body, limits::CALL_BYTES_MAX),
+                None => body,
+            }
+        }));
         let permit = permit.timed(within);
         Ok(async move {
             let Ok(response) = served.await;
             // Only a failure has its status in the headers; a success has it in the trailers.
             permit.finish(!response.headers().contains_key(Status::GRPC_STATUS));
-            Ok(response)
+            Ok(of_library::explain(response))
         }
         .boxed())
     }
@@ -205,14 +219,14 @@ where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let (headers, method) =
-            (status_headers(&failure.status()), request.uri().path().strip_prefix(SERVICE).unwrap_or_default());
+        let (headers, method) = (status_headers(&failure.status()), method_of(&request));
         if CallKind::from_method(method) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
     }
 
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
     /// declared message length before the bytes have arrived.
-    async fn call_batch(mut self, request: Request<Body>, mut permit: Permit) -> Result<Response<Body>, Infallible> {
+    async fn call_batch(mut self, mut request: Request<Body>, mut permit: Permit) -> Result<Response<Body>, Infallible> {
+        let decoder = Decoder::take_from(&mut request);
         let (head, body) = request.into_parts();
         let mut body = LimitedBody::unary(body, limits::CLIENT_MESSAGE_BYTES_MAX, deadline::body_timeout(&head.headers));
         let mut whole = Vec::new();
@@ -231,7 +245,17 @@ where
             }
             whole.extend_from_slice(&piece);
         }
-        self.inner.call(Request::from_parts(head, Body::new(Full::new(Bytes::from(whole))))).await
+        let (received_bytes, mut whole) = (whole.len(), Bytes::from(whole));
+        if let Some(decoder) = decoder {
+            whole = match decoder.decode(whole, limits::CLIENT_MESSAGE_BYTES_MAX) {
+                Ok(decoded) => decoded,
+                Err(failure) => return Ok(failure.status().into_http()),
+            };
+            if !permit.try_grow_to(whole.len().max(received_bytes)) {
+                return Ok(headers_only_response(self.shared.shed(CallKind::Batch, "SubmitBatch")));
+            }
+        }
+        self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await
     }
 
     /// Sends a rejection once the whole request has arrived. Responding to a partial request resets
@@ -448,7 +472,7 @@ mod tests {
             CallKind::Confirmation | CallKind::Webhook => 4,
             CallKind::Stamping => 3,
             CallKind::Read => 2,
-            CallKind::NewOrder | CallKind::Batch | CallKind::Stream => 1,
+            CallKind::NewOrder | CallKind::Batch | CallKind::Stream | CallKind::Public => 1,
         };
         let shedder = shedder(|kind| CallLimits { all_max: all_max(kind), ..WIDE }, Arc::default());
         let _first = admitted(&shedder, GET_ORDER);

@@ -3,4 +3,5 @@
 pub(super) mod adaptive_limit;
 pub(super) mod body_limit;
 pub(super) mod concurrency_limit;
+pub(super) mod decoder;
 pub(super) mod load_shed;

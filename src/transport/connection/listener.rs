@@ -11,18 +11,20 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, StreamExt, stream};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream, UnixListener};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Sleep, sleep};
 use tonic::transport::server::Connected;
 
 use crate::limits;
+use crate::transport::connection::reset_watch::{self, ResetWatch};
 use crate::transport::security::{self, Acceptor, Access, Remote};
 
-/// Length of the preface that every HTTP/2 client sends first.
-const PREFACE_BYTES: usize = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".len();
+/// The preface that every HTTP/2 client sends first.
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// A bound port, and how its connections and calls are protected. A bare socket has no protection.
 pub struct Listener {
@@ -31,11 +33,13 @@ pub struct Listener {
     pub access: Access,
     /// A socket on this machine that serves the same calls, and the id of the user who owns it.
     pub local: Option<(UnixListener, u32)>,
+    /// The URL, without a final slash, at which the public reaches this port's pages.
+    pub public_url: Option<String>,
 }
 
 impl From<TcpListener> for Listener {
     fn from(tcp: TcpListener) -> Self {
-        Self { tcp, acceptor: Acceptor::default(), access: Access::default(), local: None }
+        Self { tcp, acceptor: Acceptor::default(), access: Access::default(), local: None, public_url: None }
     }
 }
 
@@ -59,13 +63,17 @@ impl axum::serve::Listener for Listener {
     }
 }
 
-/// Accepted connection. It holds its permit until it is closed.
+/// Accepted connection. It holds its permits until it is closed.
 pub(crate) struct Connection {
     stream: security::Stream,
     pub(super) remote: Remote,
     /// `None` once the whole preface has arrived.
     preface: Option<Preface>,
-    _permit: OwnedSemaphorePermit,
+    /// Bytes that were read to tell the protocol, and are still to be passed on.
+    peeked: Bytes,
+    /// `None` once the first request's outcome is known.
+    reset_watch: Option<ResetWatch>,
+    permits: Vec<OwnedSemaphorePermit>,
 }
 
 struct Preface {
@@ -75,8 +83,41 @@ struct Preface {
 
 impl Connection {
     fn new((stream, remote): (security::Stream, Remote), permit: OwnedSemaphorePermit) -> Self {
-        let preface = Preface { bytes_missing: PREFACE_BYTES, timeout: Box::pin(sleep(limits::HTTP2_PREFACE_TIMEOUT)) };
-        Self { stream, remote, preface: Some(preface), _permit: permit }
+        let preface = Preface { bytes_missing: PREFACE.len(), timeout: Box::pin(sleep(limits::HTTP2_PREFACE_TIMEOUT)) };
+        let reset_watch = Some(ResetWatch::default());
+        Self { stream, remote, preface: Some(preface), peeked: Bytes::new(), reset_watch, permits: vec![permit] }
+    }
+
+    /// Adds the permit of a further limit.
+    pub(super) fn holding(mut self, permit: OwnedSemaphorePermit) -> Self {
+        self.permits.push(permit);
+        self
+    }
+
+    /// Tells HTTP/2 from HTTP/1.1, by the TLS handshake or else by the first bytes.
+    pub(super) async fn speaks_http2(&mut self) -> io::Result<bool> {
+        // After a handshake, a client may wait for the server's first frame.
+        if self.stream.has_negotiated_http2().await? {
+            return Ok(true);
+        }
+        let mut first = Vec::with_capacity(PREFACE.len());
+        while first.len() < PREFACE.len() && PREFACE.starts_with(&first) {
+            if self.read_buf(&mut first).await? == 0 {
+                return Err(ErrorKind::UnexpectedEof.into());
+            }
+        }
+        let is_http2 = first.starts_with(PREFACE);
+        (self.preface, self.peeked) = (None, first.into());
+        Ok(is_http2)
+    }
+
+    fn watch_for_reset<'a>(&mut self, written: &Poll<io::Result<usize>>, offered: impl Iterator<Item = &'a [u8]>) {
+        let (Some(watch), Poll::Ready(Ok(count))) = (&mut self.reset_watch, written) else { return };
+        let Some(was_reset) = watch.sent(offered.flatten().copied().take(*count)) else { return };
+        self.reset_watch = None;
+        if was_reset {
+            reset_watch::log_malformed(&self.remote);
+        }
     }
 }
 
@@ -101,8 +142,8 @@ pub(crate) fn connections(
 }
 
 /// Accepts connections without a limit, for a port that only operators or peers can reach.
-pub(crate) fn unlimited_connections(listener: Listener) -> impl Stream<Item = io::Result<Connection>> + Send {
-    connections(listener, Semaphore::MAX_PERMITS, || ()).map(Ok)
+pub(crate) fn unlimited_connections(listener: Listener) -> impl Stream<Item = Connection> + Send + 'static {
+    connections(listener, Semaphore::MAX_PERMITS, || ())
 }
 
 async fn accept_local(socket: &UnixListener, owner: u32) -> (security::Stream, Remote) {
@@ -145,6 +186,12 @@ impl Connected for Connection {
 
 impl AsyncRead for Connection {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if !self.peeked.is_empty() {
+            let count = self.peeked.len().min(into.remaining());
+            into.put_slice(&self.peeked[..count]);
+            self.peeked.advance(count);
+            return Poll::Ready(Ok(()));
+        }
         let before = into.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(context, into);
         let Some(preface) = &mut self.preface else { return read };
@@ -161,7 +208,9 @@ impl AsyncRead for Connection {
 
 impl AsyncWrite for Connection {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.watch_for_reset(&written, std::iter::once(bytes));
+        written
     }
 
     fn poll_write_vectored(
@@ -169,7 +218,9 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, slices)
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
+        self.watch_for_reset(&written, slices.iter().map(|slice| &**slice));
+        written
     }
 
     fn is_write_vectored(&self) -> bool {

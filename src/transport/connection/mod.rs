@@ -1,6 +1,9 @@
-//! Connection handling: accepting, serving HTTP/2, bounding send buffers, and shutting down.
+//! Connection handling: accepting, both HTTP versions, send buffer limits, and shutdown.
 
+pub(super) mod http1;
 pub(super) mod http2;
 pub(super) mod listener;
+pub(super) mod protocols;
+mod reset_watch;
 pub(super) mod send_buffer;
 pub(super) mod shutdown;

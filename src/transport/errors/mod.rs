@@ -8,6 +8,7 @@
 //! Consensus decides whether a command took effect. This module only names the result.
 
 mod of_consensus;
+pub(crate) mod of_library;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -79,6 +80,10 @@ macro_rules! reasons {
 reasons! {
     /// A field violates a limit. Nothing was proposed.
     InvalidField "INVALID_FIELD" InvalidArgument None;
+    // The request reached no service.
+    Unsupported "UNSUPPORTED" Unimplemented None;
+    MalformedRequest "MALFORMED_REQUEST" Internal None;
+    MessageTooLarge "MESSAGE_TOO_LARGE" OutOfRange None;
     // The caller is not authenticated.
     TlsRequired "TLS_REQUIRED" Unauthenticated None;
     CredentialsInvalid "CREDENTIALS_INVALID" Unauthenticated None;
@@ -115,6 +120,8 @@ reasons! {
     RefundSettled "REFUND_SETTLED" FailedPrecondition None;
     ReversalTooLarge "REVERSAL_TOO_LARGE" FailedPrecondition None;
     ReversalsFull "REVERSALS_FULL" FailedPrecondition None;
+    /// A code is not that of an issued stamp.
+    StampUnknown "STAMP_UNKNOWN" NotFound None;
     // Admin calls.
     AlreadyInitialized "ALREADY_INITIALIZED" FailedPrecondition None;
     MembersInvalid "MEMBERS_INVALID" FailedPrecondition None;
@@ -366,6 +373,7 @@ mod tests {
 
     const PROTO: &str = concat!(
         include_str!("../../../proto/stampede/v1/issuance.proto"),
+        include_str!("../../../proto/stampede/v1/stamps.proto"),
         include_str!("../../../proto/stampede/admin/v1/admin.proto"),
         include_str!("../../../proto/stampede/admin/v1/keys.proto"),
         include_str!("../../../proto/stampede/admin/v1/payments.proto"),

@@ -1,54 +1,22 @@
-//! Connection handling for the webhook port, which is open to any client that finds it.
-//!
-//! The number of connections is limited, and so is the time for a request head. The notification's
-//! own deadline covers the body.
-//!
-//! Excess connections wait in arrival order, and not for long: while the port is full, each
-//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a
-//! client that only opens connections, sends byte by byte, or never reads its responses cannot lock
-//! a gateway out. A complete notification is always read and answered, however late this node gets
-//! to it. There is no per-address limit, because behind a proxy all gateways share one address.
+//! Accept loop of the webhook port, which is open to any client that finds it.
 
-use std::convert::Infallible;
-use std::io;
-use std::io::ErrorKind;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
-use std::time::Duration;
 
 use axum::Router;
-use axum::http::{HeaderValue, header};
-use axum::response::Response;
+use futures_util::FutureExt;
 use hyper::Request;
 use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulShutdown;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, ReadHalf, WriteHalf, join, split};
-use tokio::sync::{Semaphore, watch};
-use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
+use tokio::sync::watch;
+use tonic::body::Body;
 use tonic::codegen::Service as _;
 
 use super::WebhookMetrics;
 use crate::limits;
+pub(super) use crate::transport::connection::http1::ConnectionLimits;
+use crate::transport::connection::http1::Server;
 use crate::transport::connection::listener::Listener;
 use crate::transport::connection::shutdown::stopped;
-use crate::transport::security::Stream;
-
-/// Connection limit and timeouts.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct ConnectionLimits {
-    pub(super) connections_max: usize,
-    /// Time that a new connection has to send its notification even while others are waiting. It is
-    /// also the interval of later checks.
-    pub(super) grace_period: Duration,
-    /// Timeout from opening a connection, or from its last response, to the end of a request head.
-    pub(super) head_timeout: Duration,
-    /// Timeout from the end of a request head to its response. It is also the write timeout.
-    pub(super) response_timeout: Duration,
-}
 
 pub(super) const LIMITS: ConnectionLimits = ConnectionLimits {
     connections_max: limits::WEBHOOK_CONNECTIONS_MAX,
@@ -66,117 +34,32 @@ pub(super) async fn serve(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let (listener, permits) = (listener.into(), Arc::new(Semaphore::new(bounds.connections_max)));
-    let mut http = http1::Builder::new();
-    // Allow half-close, so that a client still gets its response after reading has stopped.
-    http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
-    let in_flight = GracefulShutdown::new();
+    let (listener, server) = (listener.into(), Server::new(bounds, move || metrics.made_room.add(1), stop.clone()));
     let mut stopped = pin!(stopped(stop));
     loop {
-        let next =
-            async { (listener.next().await.0, permits.clone().acquire_owned().await.expect("the semaphore is never closed")) };
         let (stream, permit) = tokio::select! {
             () = &mut stopped => break,
-            next = next => next,
+            next = async { (listener.next().await.0, server.permit().await) } => next,
         };
-        let (reads, writes) = split(stream);
-        let checks = interval_at(Instant::now() + bounds.grace_period, bounds.grace_period);
-        let reads = EvictableReader { reads, checks, permits: permits.clone(), metrics: metrics.clone() };
-        let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
-        let (router, permits) = (router.clone(), permits.clone());
-        let service = service_fn(move |request| answer(router.clone(), request, permits.clone()));
-        let connection = in_flight.watch(http.serve_connection(TokioIo::new(join(reads, writes)), service));
-        tokio::spawn(async move {
-            // Connection errors are not logged: the client sees them.
-            let _ = connection.await;
-            drop(permit);
-        });
+        let router = router.clone();
+        let respond = move |request: Request<Incoming>| router.clone().call(request).map(|Ok(response)| response.map(Body::new));
+        tokio::spawn(server.serve(stream, permit, respond));
     }
     drop(listener);
-    // Every notification is answered within this time. Connections that remain have not sent one.
-    let _ = timeout(bounds.response_timeout, in_flight.shutdown()).await;
-}
-
-/// Handles a request. While the port is full, the response closes the connection.
-async fn answer(mut router: Router, request: Request<Incoming>, permits: Arc<Semaphore>) -> Result<Response, Infallible> {
-    let mut answer = router.call(request).await?;
-    if is_full(&permits) {
-        answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
-    }
-    Ok(answer)
-}
-
-fn is_full(permits: &Semaphore) -> bool {
-    permits.available_permits() == 0
-}
-
-/// Read half that waits for more data only until another connection needs the permit.
-struct EvictableReader {
-    reads: ReadHalf<Stream>,
-    /// Ticks when it is time to check whether the port is full.
-    checks: Interval,
-    permits: Arc<Semaphore>,
-    metrics: Arc<WebhookMetrics>,
-}
-
-impl AsyncRead for EvictableReader {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let read = Pin::new(&mut self.reads).poll_read(context, into);
-        while read.is_pending() && self.checks.poll_tick(context).is_ready() {
-            if is_full(&self.permits) {
-                self.metrics.made_room.add(1);
-                return Poll::Ready(Err(ErrorKind::TimedOut.into()));
-            }
-        }
-        read
-    }
-}
-
-/// Write half that times out if the client does not read.
-struct TimeoutWriter {
-    writes: WriteHalf<Stream>,
-    taken_within: Duration,
-    /// Timeout that runs while the socket buffer is full.
-    stuck: Option<Pin<Box<Sleep>>>,
-}
-
-impl TimeoutWriter {
-    fn with_timeout<T>(&mut self, context: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if written.is_ready() {
-            self.stuck = None;
-            return written;
-        }
-        let taken_within = self.taken_within;
-        let stuck = self.stuck.get_or_insert_with(|| Box::pin(sleep(taken_within)));
-        stuck.as_mut().poll(context).map(|()| Err(ErrorKind::TimedOut.into()))
-    }
-}
-
-impl AsyncWrite for TimeoutWriter {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.writes).poll_write(context, bytes);
-        self.with_timeout(context, written)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flushed = Pin::new(&mut self.writes).poll_flush(context);
-        self.with_timeout(context, flushed)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let shut = Pin::new(&mut self.writes).poll_shutdown(context);
-        self.with_timeout(context, shut)
-    }
+    server.drained().await;
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use axum::routing::get;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
     use tokio::net::TcpStream;
     use tokio::sync::Notify;
     use tokio::task::JoinHandle;
+    use tokio::time::{sleep, timeout};
 
     use super::*;
 

@@ -3,6 +3,7 @@
 //! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
 //! all go through [`Handler`].
 
+pub(super) mod stamps;
 mod stream;
 mod verify;
 

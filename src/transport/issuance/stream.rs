@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::StreamExt;
+use futures_util::future::OptionFuture;
 use futures_util::stream::{self, BoxStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::{Code, Request, Status, Streaming};
@@ -12,7 +13,7 @@ use super::Issuance;
 use crate::consensus::StreamOrder;
 use crate::limits;
 use crate::proto::v1;
-use crate::transport::errors::{Failure, Reason};
+use crate::transport::errors::{Failure, Reason, of_library};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::Call;
@@ -27,7 +28,7 @@ impl<N: LedgerNode> Issuance<N> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
         let rights = Rights::of(&request);
-        let batches = admitted_batches(request.into_inner(), self.stop.clone());
+        let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);
         let (handler, order) = (self.handler.clone(), StreamOrder::default());
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.
@@ -53,15 +54,16 @@ async fn handle_batch<N: LedgerNode>(
     Ok(handler.submit_batch(batch, &rights, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
 }
 
-/// Yields a stream's batches until one is rejected as a whole, the port closes or the client
-/// finishes. Each batch waits until its commands fit the in-flight limit, and later batches wait at
-/// the client.
+/// Yields a stream's batches until one is rejected as a whole, the port closes, the deadline
+/// passes or the client finishes. Each batch waits until its commands fit the in-flight limit, and
+/// later batches wait at the client.
 fn admitted_batches(
     incoming: Streaming<v1::SubmitBatchRequest>,
     stop: watch::Receiver<bool>,
+    ends: Option<Instant>,
 ) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
     let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
-    let batches = stream::unfold(Some((incoming, stop)), |state| async move {
+    let batches = stream::unfold(Some((incoming, stop)), move |state| async move {
         let (mut incoming, mut stop) = state?;
         let next = tokio::select! {
             biased;
@@ -69,12 +71,15 @@ fn admitted_batches(
             Ok(_) = stop.wait_for(|stop| *stop) => {
                 Err(Failure::new(Reason::Draining, "the node is stopping: later batches were not read").status())
             }
+            Some(()) = OptionFuture::from(ends.map(|ends| tokio::time::sleep_until(ends.into()))) => {
+                Err(Failure::new(Reason::NotInTime, "the stream's deadline has passed: later batches were not read").status())
+            }
             next = incoming.message() => match next.transpose()? {
                 Ok(batch) => match validate::batch_size(batch.commands.len()) {
                     Ok(()) => Ok(batch),
                     Err(bad) => Err(Failure::from(bad).status()),
                 },
-                Err(status) => Err(status),
+                Err(status) => Err(of_library::of_unread_request(status)),
             },
         };
         let rest = next.is_ok().then_some((incoming, stop));

@@ -16,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 use super::certificate::Certificate;
 use super::denials::{Denial, Denials};
 use super::stream::{Open, Stream, Trust};
-use super::tls::{HttpsCertificate, Port, Tls, TlsMode};
+use super::tls::{HTTP2, HttpsCertificate, Port, Tls, TlsMode};
 use crate::limits::{CALL_BYTES_MAX, TLS_HANDSHAKE_TIMEOUT};
 
 /// The first byte of a TLS handshake. No HTTP request starts with it.
@@ -42,6 +42,14 @@ pub struct Remote {
 }
 
 impl Remote {
+    pub(crate) const fn address(&self) -> Option<IpAddr> {
+        self.address
+    }
+
+    pub(crate) fn uses_tls(&self) -> bool {
+        matches!(self.proof(), Proof::Tls(_))
+    }
+
     pub(super) fn proof(&self) -> &Proof {
         self.proof.get().unwrap_or(&Proof::Plaintext)
     }
@@ -110,12 +118,13 @@ impl Acceptor {
                 return Err(error);
             }
         };
+        let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
         let Some((chain @ [own, ..], (tls, certificates))) = stream.get_ref().1.peer_certificates().zip(node) else {
-            return Ok((Open::of(stream), Proof::Tls(None)));
+            return Ok((Open { is_http2, ..Open::of(stream) }, Proof::Tls(None)));
         };
         let certificate = Certificate::parse(own).map_err(io::Error::other)?;
         let trust = Some(Trust::new(tls, certificates, chain, &certificate));
-        Ok((Open { io: Box::new(stream), trust }, Proof::Tls(Some(Box::new(certificate)))))
+        Ok((Open { io: Box::new(stream), trust, is_http2 }, Proof::Tls(Some(Box::new(certificate)))))
     }
 }
 

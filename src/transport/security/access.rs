@@ -63,6 +63,20 @@ impl Access {
         Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, is_behind: Box::new(is_behind), denials })))
     }
 
+    /// Checks the connection of a request that is no gRPC call. A page that came in plaintext could
+    /// be forged, and its user would send credentials the same way.
+    ///
+    /// # Errors
+    /// `TLS_REQUIRED`.
+    pub(crate) fn check_encryption(&self, remote: &Remote) -> Result<(), Failure> {
+        match &self.0 {
+            Some(policy) if policy.requires_tls && matches!(remote.proof(), Proof::Plaintext) => {
+                Err(policy.denials.deny(Denial::TlsRequired, remote.address, "this port requires TLS: use https://".to_owned()))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Checks a call, and attaches its caller's [`Rights`] and its drill. The result ends its
     /// response if the credentials are revoked.
     ///
@@ -121,6 +135,9 @@ impl Policy {
         if is_plaintext && self.requires_tls {
             return Err((Denial::TlsRequired, "this port requires TLS".to_owned()));
         }
+        if allowed == Some(Allowed::Public) {
+            return Ok(None);
+        }
         let invalid = |problem| (Denial::CredentialsInvalid, problem);
         if allowed == Some(Allowed::Nodes) {
             match proof {
@@ -177,7 +194,7 @@ impl Policy {
 fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
     let Some(value) = request.headers().get(DRILL_KEY) else { return Ok(None) };
     match table::row(request.uri().path()) {
-        Some((_, Allowed::Anyone)) => Ok(None),
+        Some((_, Allowed::Anyone | Allowed::Public)) => Ok(None),
         Some((_, allowed)) if allowed.includes(Role::Drill) => {
             let drill = value.to_str().ok().and_then(DrillId::parse);
             drill.map(Some).ok_or_else(|| Failure::invalid(DRILL_KEY, "must be a decimal number above 0"))

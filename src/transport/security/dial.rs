@@ -107,7 +107,7 @@ impl Dialer {
             return Ok(Stream::open(Open::of(stream)));
         };
         let trust = Some(Trust::new(tls, certificates, chain, &Certificate::parse(own).map_err(HandshakeError)?));
-        Ok(Stream::open(Open { io: Box::new(stream), trust }))
+        Ok(Stream::open(Open { trust, ..Open::of(stream) }))
     }
 }
 

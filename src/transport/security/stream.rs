@@ -60,11 +60,13 @@ impl Trust {
 pub(super) struct Open {
     pub(super) io: Box<dyn Io>,
     pub(super) trust: Option<Trust>,
+    /// The client chose HTTP/2 in its TLS handshake.
+    pub(super) is_http2: bool,
 }
 
 impl Open {
     pub(super) fn of(io: impl Io + 'static) -> Self {
-        Self { io: Box::new(io), trust: None }
+        Self { io: Box::new(io), trust: None, is_http2: false }
     }
 }
 
@@ -83,6 +85,11 @@ impl Stream {
 
     pub(super) fn opening(handshake: impl Future<Output = io::Result<Open>> + Send + 'static) -> Self {
         Self(State::Opening(Box::pin(handshake)))
+    }
+
+    /// Completes the handshake, if there is one, and returns whether the client chose HTTP/2 in it.
+    pub(crate) async fn has_negotiated_http2(&mut self) -> io::Result<bool> {
+        std::future::poll_fn(|context| self.poll_open(context).map_ok(|open| open.is_http2)).await
     }
 
     fn poll_open(&mut self, context: &mut Context<'_>) -> Poll<io::Result<&mut Open>> {

@@ -1,12 +1,14 @@
 //! Table of who may call which gRPC method. A method that is not listed is denied to everyone.
 
-use self::Allowed::{Anyone, Nodes, Roles};
+use self::Allowed::{Anyone, Nodes, Public, Roles};
 use crate::domain::Role::{self, Auditor, Clerk, Drill, Gateway, Operator, Portal, Verifier};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {
     /// Needs neither TLS nor credentials.
     Anyone,
+    /// Needs no credentials, and ignores any.
+    Public,
     /// These roles, and `admin`.
     Roles(&'static [Role]),
     /// Only a node's certificate.
@@ -17,7 +19,7 @@ impl Allowed {
     #[must_use]
     pub fn includes(self, role: Role) -> bool {
         match self {
-            Anyone => true,
+            Anyone | Public => true,
             Roles(roles) => role == Role::Admin || roles.contains(&role),
             Nodes => false,
         }
@@ -49,6 +51,7 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
             ("SubmitStream", WRITERS),
         ],
     ),
+    ("stampede.v1.StampService", &[("CheckStamp", Public), ("GetStampQr", Roles(&[Portal, Verifier, Clerk]))]),
     (
         "stampede.raft.v1.PeerService",
         &[

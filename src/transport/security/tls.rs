@@ -131,11 +131,11 @@ impl KeyPair {
         Arc::new(self.0.clone().into())
     }
 
-    fn server(&self, clients: Arc<dyn ClientCertVerifier>, protocol: &[u8]) -> Arc<ServerConfig> {
+    fn server(&self, clients: Arc<dyn ClientCertVerifier>, protocols: &[&[u8]]) -> Arc<ServerConfig> {
         let builder = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
         let builder = builder.expect("ring supports the default versions").with_client_cert_verifier(clients);
         let mut config = builder.with_cert_resolver(self.resolver());
-        config.alpn_protocols = vec![protocol.to_vec()];
+        config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         // A resumed session would skip the check of a certificate that has expired meanwhile.
         (config.session_storage, config.send_tls13_tickets) = (Arc::new(NoServerSessionStorage {}), 0);
         Arc::new(config)
@@ -150,7 +150,7 @@ pub struct HttpsCertificate {
 
 impl From<&KeyPair> for HttpsCertificate {
     fn from(pair: &KeyPair) -> Self {
-        Self { config: pair.server(WebPkiClientVerifier::no_client_auth(), HTTP1), validity: first_to_expire(&pair.0.cert) }
+        Self { config: pair.server(WebPkiClientVerifier::no_client_auth(), &[HTTP1]), validity: first_to_expire(&pair.0.cert) }
     }
 }
 
@@ -199,8 +199,8 @@ impl NodeCertificates {
             validity: first_to_expire(&pair.0.cert),
             ca_validity: first_to_expire(authorities),
             loaded_at: now.as_secs(),
-            peer: pair.server(clients.clone(), HTTP2),
-            grpc: pair.server(optional, HTTP2),
+            peer: pair.server(clients.clone(), &[HTTP2]),
+            grpc: pair.server(optional, &[HTTP2, HTTP1]),
             https: pair.into(),
             dial: Arc::new(dial),
             clients,

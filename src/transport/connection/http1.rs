@@ -1,0 +1,188 @@
+//! HTTP/1.1 server of the webhook port, and of REST and the pages on the client and admin ports.
+//!
+//! The number of connections is limited, and so is the time for a request head. The request's own
+//! deadline covers the body.
+//!
+//! Excess connections wait in arrival order, and not for long: while the port is full, each
+//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a
+//! client that only opens connections, sends byte by byte, or never reads its responses cannot lock
+//! others out. A complete request is always read and answered, however late this node gets to it.
+//! There is no per-address limit, because behind a proxy all clients share one address.
+
+use std::convert::Infallible;
+use std::io::{self, ErrorKind};
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use hyper::body::Incoming;
+use hyper::header::{CONNECTION, HeaderValue};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, ReadHalf, WriteHalf, join, split};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
+use tonic::body::Body;
+
+use crate::limits;
+use crate::transport::connection::shutdown::stopped;
+
+/// Connection limit and timeouts.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ConnectionLimits {
+    pub(crate) connections_max: usize,
+    /// Time that a new connection has to send its request even while others are waiting. It is also
+    /// the interval of later checks.
+    pub(crate) grace_period: Duration,
+    /// Timeout from opening a connection, or from its last response, to the end of a request head.
+    pub(crate) head_timeout: Duration,
+    /// Write timeout, and the time that a shutdown waits for the requests in flight.
+    pub(crate) response_timeout: Duration,
+}
+
+/// The HTTP/1.1 connections of one port. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Server {
+    bounds: ConnectionLimits,
+    permits: Arc<Semaphore>,
+    on_evicted: Arc<dyn Fn() + Send + Sync>,
+    stop: watch::Receiver<bool>,
+    /// Each open connection holds a receiver.
+    open: watch::Sender<()>,
+}
+
+impl Server {
+    /// Once `stop` is true, each connection closes after its request in flight.
+    pub(crate) fn new(
+        bounds: ConnectionLimits,
+        on_evicted: impl Fn() + Send + Sync + 'static,
+        stop: watch::Receiver<bool>,
+    ) -> Self {
+        let permits = Arc::new(Semaphore::new(bounds.connections_max));
+        Self { bounds, permits, on_evicted: Arc::new(on_evicted), stop, open: watch::Sender::new(()) }
+    }
+
+    /// Waits until there is room for a connection.
+    pub(crate) async fn permit(&self) -> OwnedSemaphorePermit {
+        self.permits.clone().acquire_owned().await.expect("the semaphore is never closed")
+    }
+
+    /// Returns a future that serves one connection until it closes.
+    pub(crate) fn serve<S, A, F>(
+        &self,
+        stream: S,
+        permit: OwnedSemaphorePermit,
+        respond: A,
+    ) -> impl Future<Output = ()> + Send + use<S, A, F>
+    where
+        S: AsyncRead + AsyncWrite + Send + 'static,
+        A: Fn(Request<Incoming>) -> F + Send + 'static,
+        F: Future<Output = Response<Body>> + Send + 'static,
+    {
+        let Self { bounds, permits, on_evicted, stop, open } = self.clone();
+        let (reads, writes) = split(stream);
+        let checks = interval_at(Instant::now() + bounds.grace_period, bounds.grace_period);
+        let reads = EvictableReader { reads, checks, permits: permits.clone(), on_evicted };
+        let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
+        let service = service_fn(move |request| {
+            let permits = permits.clone();
+            respond(request).map(move |response| Ok::<_, Infallible>(closing_if_full(response, &permits)))
+        });
+        let mut http = http1::Builder::new();
+        // Allow half-close, so that a client still gets its response after reading has stopped.
+        http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
+        let connection =
+            http.max_buf_size(limits::HTTP1_BUFFER_BYTES_MAX).serve_connection(TokioIo::new(join(reads, writes)), service);
+        let held = (permit, open.subscribe());
+        async move {
+            let (_held, mut connection) = (held, pin!(connection));
+            // Connection errors are not logged: the client sees them.
+            tokio::select! {
+                _ = connection.as_mut() => return,
+                () = stopped(stop) => connection.as_mut().graceful_shutdown(),
+            }
+            let _ = connection.await;
+        }
+    }
+
+    /// Waits for the stop signal, and then for the requests in flight. The wait is limited, because
+    /// a request whose head is incomplete might never end.
+    pub(crate) async fn drained(&self) {
+        stopped(self.stop.clone()).await;
+        let _ = timeout(self.bounds.response_timeout, self.open.closed()).await;
+    }
+}
+
+fn closing_if_full(mut response: Response<Body>, permits: &Semaphore) -> Response<Body> {
+    if is_full(permits) {
+        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    }
+    response
+}
+
+fn is_full(permits: &Semaphore) -> bool {
+    permits.available_permits() == 0
+}
+
+/// Read half that waits for more data only until another connection needs the permit.
+struct EvictableReader<S> {
+    reads: ReadHalf<S>,
+    /// Ticks when it is time to check whether the port is full.
+    checks: Interval,
+    permits: Arc<Semaphore>,
+    on_evicted: Arc<dyn Fn() + Send + Sync>,
+}
+
+impl<S: AsyncRead> AsyncRead for EvictableReader<S> {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let read = Pin::new(&mut self.reads).poll_read(context, into);
+        while read.is_pending() && self.checks.poll_tick(context).is_ready() {
+            if is_full(&self.permits) {
+                (self.on_evicted)();
+                return Poll::Ready(Err(ErrorKind::TimedOut.into()));
+            }
+        }
+        read
+    }
+}
+
+/// Write half that times out if the client does not read.
+struct TimeoutWriter<S> {
+    writes: WriteHalf<S>,
+    taken_within: Duration,
+    /// Timeout that runs while the socket buffer is full.
+    stuck: Option<Pin<Box<Sleep>>>,
+}
+
+impl<S> TimeoutWriter<S> {
+    fn with_timeout<T>(&mut self, context: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        if written.is_ready() {
+            self.stuck = None;
+            return written;
+        }
+        let taken_within = self.taken_within;
+        let stuck = self.stuck.get_or_insert_with(|| Box::pin(sleep(taken_within)));
+        stuck.as_mut().poll(context).map(|()| Err(ErrorKind::TimedOut.into()))
+    }
+}
+
+impl<S: AsyncWrite> AsyncWrite for TimeoutWriter<S> {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.writes).poll_write(context, bytes);
+        self.with_timeout(context, written)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let flushed = Pin::new(&mut self.writes).poll_flush(context);
+        self.with_timeout(context, flushed)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let shut = Pin::new(&mut self.writes).poll_shutdown(context);
+        self.with_timeout(context, shut)
+    }
+}

@@ -1,0 +1,74 @@
+//! Separation of HTTP/1.1 from HTTP/2 on one port.
+//!
+//! An HTTP/1.1 client needs a connection for each request in flight, and a gRPC client needs one in
+//! all. So each version has its own connection limit, and neither can crowd out the other.
+
+use std::sync::Arc;
+
+use futures_util::{Stream, StreamExt, stream};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tonic::body::Body;
+
+use crate::limits;
+use crate::transport::connection::http1::{self, ConnectionLimits};
+use crate::transport::connection::listener::Connection;
+use crate::transport::security::Remote;
+
+pub(crate) const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
+    connections_max: limits::HTTP1_CONNECTIONS_MAX,
+    grace_period: limits::HTTP1_EVICTION_GRACE,
+    head_timeout: limits::HTTP1_IDLE_TIMEOUT,
+    response_timeout: limits::HTTP1_WRITE_TIMEOUT,
+};
+
+/// Serves the HTTP/1.1 connections with `respond`, and yields the others, at most `http2_max` at a
+/// time. Calls `on_rejected` for each connection that it closes at a limit.
+pub(crate) fn split<A, F>(
+    incoming: impl Stream<Item = Connection> + Send + 'static,
+    (server, respond): (http1::Server, A),
+    http2_max: usize,
+    on_rejected: impl Fn() + Send + 'static,
+) -> impl Stream<Item = Connection> + Send
+where
+    A: Fn(Request<Incoming>, &Remote) -> F + Clone + Send + 'static,
+    F: Future<Output = Response<Body>> + Send + 'static,
+{
+    let (http2, waiting) =
+        (Arc::new(Semaphore::new(http2_max)), Arc::new(Semaphore::new(limits::HTTP1_CONNECTIONS_WAITING_MAX)));
+    identified(incoming).filter_map(move |(connection, is_http2)| {
+        let permit = (if is_http2 { &http2 } else { &waiting }).clone().try_acquire_owned().inspect_err(|_| on_rejected());
+        std::future::ready(permit.ok().and_then(|permit| {
+            if is_http2 {
+                return Some(connection.holding(permit));
+            }
+            let (server, respond, remote) = (server.clone(), respond.clone(), connection.remote.clone());
+            tokio::spawn(async move {
+                let served = server.permit().await;
+                drop(permit);
+                server.serve(connection, served, move |request| respond(request, &remote)).await;
+            });
+            None
+        }))
+    })
+}
+
+/// Yields each connection once it is known whether it speaks HTTP/2. Each waits in a task of its
+/// own, which also runs its TLS handshake.
+fn identified(incoming: impl Stream<Item = Connection> + Send + 'static) -> impl Stream<Item = (Connection, bool)> + Send {
+    stream::unfold((incoming.boxed(), JoinSet::new()), async |(mut incoming, mut undecided)| {
+        loop {
+            tokio::select! {
+                Some(decided) = undecided.join_next() => if let Ok(Some(decided)) = decided {
+                    return Some((decided, (incoming, undecided)));
+                },
+                next = incoming.next() => {
+                    let mut connection = next?;
+                    undecided.spawn(async move { connection.speaks_http2().await.ok().map(|is_http2| (connection, is_http2)) });
+                }
+            }
+        }
+    })
+}

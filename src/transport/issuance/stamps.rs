@@ -1,0 +1,106 @@
+//! `stampede.v1.StampService`: the public check of a code, and the QR image that leads to it.
+//!
+//! It is a service of its own so that its calls, which anyone can make, stay out of the SLIs.
+
+use std::sync::Arc;
+
+use hyper::header::HOST;
+use hyper::http::uri::Authority;
+use qrcode::render::svg;
+use qrcode::{Color, EcLevel, QrCode};
+use tonic::{Request, Response, Status};
+
+use super::Issuance;
+use crate::limits::QR_MODULE_PIXELS;
+use crate::proto::v1::stamp_service_server::StampService;
+use crate::proto::v1::{self, ImageFormat, SerialStatus};
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::{Remote, Rights};
+use crate::transport::wire::deadline;
+
+/// Width of the blank border that ISO/IEC 18004 requires, in modules.
+const QUIET_ZONE: u32 = 4;
+
+/// The scheme and host at which the public reaches the verification page.
+#[derive(Clone)]
+pub(crate) struct PublicUrl(pub(crate) Arc<str>);
+
+impl PublicUrl {
+    /// Returns the address to which a request was sent.
+    pub(crate) fn of<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
+        let host = request.headers().get(HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
+        let host = request.uri().authority().cloned().or(host)?;
+        Some(Self(format!("{}://{host}", if remote.uses_tls() { "https" } else { "http" }).into()))
+    }
+}
+
+#[tonic::async_trait]
+impl<N: LedgerNode> StampService for Issuance<N> {
+    async fn check_stamp(&self, request: Request<v1::CheckStampRequest>) -> Result<Response<v1::VerifySerialResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let v1::CheckStampRequest { code, document_sha256 } = request.into_inner();
+        let checked = async {
+            let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
+            let verified = self.verify(&request, &Rights::default(), within).await?;
+            // The log index would tell the public how busy the seller is.
+            Ok(Response::new(v1::VerifySerialResponse { order_id: String::new(), mark: None, ..verified }))
+        };
+        self.calls.check_stamp.count(checked).await
+    }
+
+    async fn get_stamp_qr(&self, request: Request<v1::GetStampQrRequest>) -> Result<Response<v1::GetStampQrResponse>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let (_, extensions, v1::GetStampQrRequest { code, format }) = request.into_parts();
+        let drawn = async {
+            let format = ImageFormat::try_from(format).map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
+            let PublicUrl(base) = extensions.get().ok_or_else(|| Failure::invalid("host", "must name this node"))?;
+            let request = v1::VerifySerialRequest { code, ..Default::default() };
+            let verified = self.verify(&request, &rights, within).await?;
+            // The image ends up on a document, where a wrong code could not be corrected.
+            if !matches!(verified.status(), SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided) {
+                return Err(
+                    Failure::new(Reason::StampUnknown, "no issued stamp has this code: check it for typing errors").into()
+                );
+            }
+            Ok(Response::new(draw(format!("{base}/verify/{}", request.code), format)?))
+        };
+        self.calls.get_stamp_qr.count(drawn).await
+    }
+}
+
+fn draw(url: String, format: ImageFormat) -> Result<v1::GetStampQrResponse, Failure> {
+    // Level Q restores a quarter of the symbol, because documents get folded and scanned.
+    let symbol = QrCode::with_error_correction_level(&url, EcLevel::Q);
+    let symbol = symbol.map_err(|_| Failure::invalid("host", "is too long for a QR image"))?;
+    let (content_type, image) = match format {
+        ImageFormat::Unspecified | ImageFormat::Png => ("image/png", to_png(&symbol).expect("the pixels match the header")),
+        ImageFormat::Svg => {
+            let image = symbol.render::<svg::Color<'_>>().module_dimensions(QR_MODULE_PIXELS, QR_MODULE_PIXELS).build();
+            ("image/svg+xml", image.into_bytes())
+        }
+    };
+    Ok(v1::GetStampQrResponse { url, content_type: content_type.to_owned(), image })
+}
+
+/// Encodes one bit for each pixel, so a module's width is one byte.
+fn to_png(symbol: &QrCode) -> Result<Vec<u8>, png::EncodingError> {
+    const _: () = assert!(QR_MODULE_PIXELS == u8::BITS);
+    let modules = u32::try_from(symbol.width()).expect("a symbol has at most 177 modules a side");
+    let (side, inside) = (modules + 2 * QUIET_ZONE, QUIET_ZONE..QUIET_ZONE + modules);
+    let is_dark = |x: u32, y: u32| {
+        inside.contains(&x)
+            && inside.contains(&y)
+            && symbol[((x - QUIET_ZONE) as usize, (y - QUIET_ZONE) as usize)] == Color::Dark
+    };
+    let row = |y| (0..side).map(move |x| if is_dark(x, y / QR_MODULE_PIXELS) { 0 } else { u8::MAX });
+    let pixels: Vec<u8> = (0..side * QR_MODULE_PIXELS).flat_map(row).collect();
+    let mut image = Vec::new();
+    let mut encoder = png::Encoder::new(&mut image, side * QR_MODULE_PIXELS, side * QR_MODULE_PIXELS);
+    encoder.set_color(png::ColorType::Grayscale);
+    encoder.set_depth(png::BitDepth::One);
+    let mut writer = encoder.write_header()?;
+    writer.write_image_data(&pixels)?;
+    writer.finish()?;
+    Ok(image)
+}

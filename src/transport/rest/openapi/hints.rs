@@ -1,0 +1,41 @@
+//! Bounds and examples of request fields, which protobuf cannot express.
+//!
+//! They only describe: `wire::validate` enforces them. The schemathesis test fails if a node accepts
+//! a request that they rule out.
+
+use prost_reflect::FieldDescriptor;
+use serde_json::{Value, json};
+
+use crate::limits;
+
+/// Fields that a body must have, in whichever request they occur.
+const REQUIRED: [&str; 9] =
+    ["order_id", "account_id", "series_code", "quantity", "gateway", "payment_id", "amount_idr", "document_sha256", "commands"];
+
+pub(super) fn is_required(field: &FieldDescriptor) -> bool {
+    REQUIRED.contains(&field.name()) && field.full_name() != "stampede.v1.StampFromAccountRequest.series_code"
+}
+
+/// Returns the keywords to add to the schema of a field's type.
+pub(super) fn of(field: &FieldDescriptor) -> Value {
+    let id = |chars_min: usize, chars_max: usize| format!("^[A-Za-z0-9._-]{{{chars_min},{chars_max}}}$");
+    let is_optional =
+        !is_required(field) || ["VerifySerialRequest", "CheckStampRequest"].contains(&field.parent_message().name());
+    let or_empty = |pattern: &str| if is_optional { format!("^({pattern})?$") } else { format!("^{pattern}$") };
+    match field.name() {
+        "order_id" => json!({ "format": "uuid", "examples": ["0191b1c2-7a00-7000-8000-000000000001"] }),
+        "account_id" => json!({ "pattern": id(1, limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] }),
+        "series_code" => json!({ "pattern": or_empty("[0-9A-HJKMNP-TV-Z]{3}"), "examples": ["CPN"] }),
+        "quantity" => json!({ "minimum": 1, "maximum": limits::ORDER_QUANTITY_MAX, "examples": [2] }),
+        "gateway" => json!({ "pattern": format!("^[a-z0-9-]{{1,{}}}$", limits::GATEWAY_CHARS_MAX), "examples": ["manual"] }),
+        "payment_id" => json!({ "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX), "examples": ["p-1"] }),
+        "exclusive_id" => json!({ "pattern": id(0, limits::PAYMENT_ID_CHARS_MAX) }),
+        "other_ids" => json!({ "items": { "type": "string", "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX) } }),
+        "amount_idr" => json!({ "minimum": 1, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] }),
+        "fee_idr" => json!({ "minimum": 0, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX }),
+        "document_sha256" => json!({ "pattern": or_empty("[0-9a-fA-F]{64}") }),
+        "commands" => json!({ "minItems": 1, "maxItems": limits::BATCH_COMMANDS_MAX }),
+        "page_size" => json!({ "maximum": limits::PAGE_SIZE_MAX }),
+        _ => json!({}),
+    }
+}

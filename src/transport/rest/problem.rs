@@ -1,0 +1,151 @@
+//! Errors as problem details (RFC 9457), with the reason and the effect of the gRPC error.
+
+use std::collections::BTreeMap;
+
+use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use hyper::{Response, StatusCode};
+use serde::Serialize;
+use tonic::body::Body;
+use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
+
+use crate::transport::admission::body_limit::TOO_LARGE_KEY;
+use crate::transport::errors::{Effect, Failure, Reason};
+
+pub(super) const CONTENT_TYPE: &str = "application/problem+json";
+
+#[derive(Debug)]
+pub(super) struct Problem(Box<Details>);
+
+#[derive(Debug, Serialize)]
+struct Details {
+    #[serde(rename = "type")]
+    kind: String,
+    title: String,
+    status: u16,
+    detail: String,
+    reason: &'static str,
+    effect: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    field: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retry_after_ms: Option<u64>,
+    metadata: BTreeMap<String, String>,
+    #[serde(skip)]
+    allowed_method: Option<&'static str>,
+}
+
+impl Problem {
+    /// For a request that names no call.
+    pub(super) fn unsupported(status: StatusCode, message: impl Into<String>) -> Self {
+        let mut problem = Self::from(Failure::new(Reason::Unsupported, message));
+        problem.0.status = status.as_u16();
+        problem
+    }
+
+    pub(super) fn wrong_method(allowed: &'static str) -> Self {
+        let mut problem = Self::unsupported(StatusCode::METHOD_NOT_ALLOWED, format!("this route needs the method {allowed}"));
+        problem.0.allowed_method = Some(if allowed == "GET" { "GET, HEAD" } else { allowed });
+        problem
+    }
+
+    pub(super) fn into_response(self) -> Response<Body> {
+        let mut json = serde_json::to_vec(&self.0).expect("strings and numbers serialize");
+        json.push(b'\n');
+        let mut response = super::response(CONTENT_TYPE, json.into());
+        let status = StatusCode::from_u16(self.0.status).expect("it was made from a status");
+        *response.status_mut() = status;
+        let headers = response.headers_mut();
+        headers.extend(self.0.retry_after_ms.map(|ms| (RETRY_AFTER, ms.div_ceil(1_000).into())));
+        headers.extend(self.0.allowed_method.map(|method| (ALLOW, HeaderValue::from_static(method))));
+        if status == StatusCode::UNAUTHORIZED {
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        response
+    }
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        failure.status().into()
+    }
+}
+
+impl From<Status> for Problem {
+    fn from(status: Status) -> Self {
+        let details = status.get_error_details();
+        let info = details.error_info();
+        // A status without a reason says nothing about the effect.
+        let reason = info.and_then(|info| Reason::ALL.iter().copied().find(|reason| reason.name() == info.reason));
+        let reason = reason.unwrap_or(Reason::OutcomeUnknown);
+        let mut metadata: BTreeMap<_, _> = info.into_iter().flat_map(|info| info.metadata.clone()).collect();
+        metadata.remove("effect");
+        let http_status =
+            if metadata.contains_key(TOO_LARGE_KEY) { StatusCode::PAYLOAD_TOO_LARGE } else { http_status(reason) };
+        let words = reason.name().replace('_', " ");
+        Self(Box::new(Details {
+            kind: format!("urn:stampede:reason:{}", reason.name()),
+            title: format!("{}{}", &words[..1], words[1..].to_ascii_lowercase()),
+            status: http_status.as_u16(),
+            detail: status.message().to_owned(),
+            reason: reason.name(),
+            effect: reason.effect().name(),
+            field: metadata.remove("field"),
+            retry_after_ms: details.retry_info().and_then(|retry| retry.retry_delay?.as_millis().try_into().ok()),
+            metadata,
+            allowed_method: None,
+        }))
+    }
+}
+
+/// A client that reads only the status is still right: 429 and 5xx mean "send it again", and any
+/// other status is a refusal. Only 429 and 503 promise that nothing was done.
+pub(super) fn http_status(reason: Reason) -> StatusCode {
+    match (reason.effect(), reason.code()) {
+        (Effect::Retry, _) if reason == Reason::Overloaded => StatusCode::TOO_MANY_REQUESTS,
+        (Effect::Retry, _) => StatusCode::SERVICE_UNAVAILABLE,
+        (Effect::Unknown, Code::Internal) => StatusCode::INTERNAL_SERVER_ERROR,
+        (Effect::Unknown, _) => StatusCode::GATEWAY_TIMEOUT,
+        (Effect::None, Code::Unauthenticated) => StatusCode::UNAUTHORIZED,
+        (Effect::None, Code::PermissionDenied) => StatusCode::FORBIDDEN,
+        (Effect::None, Code::NotFound | Code::Unimplemented) => StatusCode::NOT_FOUND,
+        (Effect::None, Code::AlreadyExists | Code::FailedPrecondition | Code::ResourceExhausted) => StatusCode::CONFLICT,
+        (Effect::None, _) => StatusCode::BAD_REQUEST,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn status_alone_tells_the_effect() {
+        for reason in Reason::ALL {
+            let response = Problem::from(Failure::new(*reason, "cause")).into_response();
+            let effect = match response.status().as_u16() {
+                429 | 503 => Effect::Retry,
+                500.. => Effect::Unknown,
+                _ => Effect::None,
+            };
+            assert_eq!(effect, reason.effect(), "{reason:?}");
+            assert_eq!(response.headers().contains_key(RETRY_AFTER), effect == Effect::Retry, "{reason:?}");
+        }
+    }
+
+    #[test]
+    fn retry_after_is_rounded_up_to_seconds() {
+        for (ms, seconds) in [(20, "1"), (1_000, "1"), (1_001, "2")] {
+            let problem = Problem::from(Failure::new(Reason::Overloaded, "").with_retry_delay(Duration::from_millis(ms)));
+            assert_eq!(problem.0.retry_after_ms, Some(ms));
+            assert_eq!(problem.into_response().headers()[RETRY_AFTER], seconds);
+        }
+    }
+
+    #[test]
+    fn status_without_a_reason_has_an_unknown_effect() {
+        let problem = Problem::from(Status::invalid_argument("from a library"));
+        assert_eq!((problem.0.status, problem.0.effect), (504, "unknown"));
+    }
+}

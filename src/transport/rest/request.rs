@@ -1,0 +1,104 @@
+//! Conversion of a REST request to a gRPC call.
+//!
+//! Only the head is converted at once. The fields are read by a [`Decoder`], which runs after the
+//! call has passed the access check and load shedding.
+
+use std::sync::Arc;
+
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
+use hyper::{HeaderMap, Method, Request, StatusCode, Uri};
+use prost::Message as _;
+use prost_reflect::MessageDescriptor;
+use serde_json::{Map, Value};
+use tonic::body::Body;
+
+use super::problem::Problem;
+use super::routes::{Operation, PathFields};
+use super::{JSON, from_json};
+use crate::limits;
+use crate::transport::admission::decoder::Decoder;
+use crate::transport::errors::Failure;
+
+/// The call's deadline, in milliseconds from now.
+pub(super) const TIMEOUT_HEADER: &str = "Stampede-Timeout-Ms";
+
+pub(super) fn to_call(operation: &Arc<Operation>, path: PathFields, request: Request<Body>) -> Result<Request<Body>, Problem> {
+    let (mut head, body) = request.into_parts();
+    if operation.has_body() {
+        check_content_type(&head.headers, hyper::body::Body::is_end_stream(&body))?;
+    }
+    for name in ["grpc-timeout", "grpc-encoding", "grpc-accept-encoding"] {
+        head.headers.remove(name);
+    }
+    if let Some(timeout) = head.headers.get(TIMEOUT_HEADER) {
+        let timeout = grpc_timeout(timeout)?;
+        head.headers.insert("grpc-timeout", timeout);
+    }
+    let query = head.uri.query().unwrap_or_default().to_owned();
+    let mut uri = head.uri.into_parts();
+    uri.path_and_query = Some(operation.grpc_path.clone());
+    head.uri = Uri::from_parts(uri).map_err(|_| Problem::unsupported(StatusCode::NOT_FOUND, "no such route"))?;
+    head.method = Method::POST;
+    let operation = operation.clone();
+    head.extensions.insert(Decoder::Converted(Arc::new(move |body| message(&operation, &path, &query, body))));
+    Ok(Request::from_parts(head, body))
+}
+
+/// A page on another site can make a browser send a form, or a POST without a body, but never one
+/// that declares JSON. A browser always names the origin of a POST.
+fn check_content_type(headers: &HeaderMap, is_empty: bool) -> Result<(), Problem> {
+    let unsupported = |message| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
+    let declared = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
+    let is_json = declared.is_some_and(|kind| kind.trim().eq_ignore_ascii_case(JSON));
+    if !is_json && (!is_empty || headers.contains_key(ORIGIN)) {
+        return unsupported("the body must be JSON: send it with the header Content-Type: application/json");
+    }
+    if headers.get(CONTENT_ENCODING).is_some_and(|encoding| encoding != "identity") {
+        return unsupported("the body must not be compressed: send it without Content-Encoding");
+    }
+    Ok(())
+}
+
+fn grpc_timeout(header: &HeaderValue) -> Result<HeaderValue, Failure> {
+    let ms = header.to_str().ok().and_then(|ms| ms.parse::<u128>().ok()).filter(|ms| *ms > 0);
+    let ms = ms.ok_or_else(|| Failure::invalid(TIMEOUT_HEADER, "must be a whole number of milliseconds, such as 2000"))?;
+    Ok(format!("{}m", ms.min(limits::CALL_DEADLINE_MAX.as_millis())).parse().expect("digits are a valid header value"))
+}
+
+/// Returns the encoded request message.
+fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -> Result<Vec<u8>, Failure> {
+    let input = operation.rpc.input();
+    let mut fields = match (operation.has_body(), form_urlencoded::parse(query.as_bytes()).next()) {
+        (true, None) => from_json::object(body)?,
+        (true, Some((name, _))) => {
+            return Err(Failure::invalid(
+                from_json::quoted(&name),
+                "must not be in the query: a POST has its fields in the body",
+            ));
+        }
+        (false, _) if body.is_empty() => query_fields(&input, query)?,
+        (false, _) => return Err(Failure::invalid("body", "must be empty: a GET has its fields in the query")),
+    };
+    for (name, value) in path {
+        if fields.insert(name.clone(), value.clone().into()).is_some_and(|other| other != *value) {
+            return Err(Failure::invalid(name, "differs from the one in the path"));
+        }
+    }
+    Ok(from_json::message(&input, fields, "")?.encode_to_vec())
+}
+
+/// Returns the query's parameters as they would stand in JSON. A list is a repeated parameter, or
+/// has commas between its items.
+fn query_fields(input: &MessageDescriptor, query: &str) -> Result<Map<String, Value>, Failure> {
+    let mut fields = Map::new();
+    for (name, text) in form_urlencoded::parse(query.as_bytes()) {
+        let field = from_json::field(input, &name, "")?;
+        let typed = |text: &str| from_json::of_text(&field.kind(), text);
+        match fields.entry(name.as_ref()).or_insert(if field.is_list() { Value::Array(Vec::new()) } else { Value::Null }) {
+            Value::Array(items) => items.extend(text.split(',').map(typed)),
+            unset @ Value::Null => *unset = typed(&text),
+            _ => return Err(Failure::invalid(name, "is given twice")),
+        }
+    }
+    Ok(fields)
+}

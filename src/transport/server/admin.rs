@@ -1,0 +1,126 @@
+//! Server of the admin port. The console's requests become calls of the same gRPC services.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, StreamExt, TryFutureExt};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+use tokio::sync::Semaphore;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::service::Routes;
+
+use super::{ServeError, Signals, settings, standard_services};
+use crate::limits::{self, CALL_BYTES_MAX, CLIENT_MESSAGE_BYTES_MAX};
+use crate::proto;
+use crate::proto::admin::admin_service_server::AdminServiceServer;
+use crate::proto::admin::backup_service_server::BackupServiceServer;
+use crate::proto::admin::drill_ledger_service_server::DrillLedgerServiceServer;
+use crate::proto::admin::key_service_server::KeyServiceServer;
+use crate::proto::admin::member_service_server::MemberServiceServer;
+use crate::proto::admin::payment_service_server::PaymentServiceServer;
+use crate::proto::admin::support_service_server::SupportServiceServer;
+use crate::transport::admin::Admin;
+use crate::transport::admin::support::Diagnostics;
+use crate::transport::admission::body_limit::LimitedBody;
+use crate::transport::admission::decoder::Decoder;
+use crate::transport::connection::listener::{Listener, unlimited_connections};
+use crate::transport::connection::shutdown::stopped;
+use crate::transport::connection::{http1, protocols};
+use crate::transport::drill_ledger::PerDrill;
+use crate::transport::errors::of_library;
+use crate::transport::rest::{self, Rest};
+use crate::transport::security::{Guarded, Remote};
+
+/// Serves the admin port: administration, members, keys, payments, support, backups, the console,
+/// health and reflection.
+///
+/// # Errors
+/// The listener failed.
+pub async fn serve_admin(
+    listener: impl Into<Listener>,
+    admin: Admin,
+    node: Arc<dyn Diagnostics>,
+    signals: Signals,
+) -> Result<(), ServeError> {
+    let listener = listener.into();
+    let [real, drills] = services(admin, node, &signals)?.map(Routes::prepare);
+    let rest = Arc::new(Rest::of_admin_port(listener.access.clone()).map_err(ServeError::Reflection)?);
+    let port = AdminPort { grpc: Guarded { access: listener.access.clone(), real, drills }, rest };
+    let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
+    let in_rest = {
+        let port = port.clone();
+        move |request: Request<Incoming>, remote: &Remote| port.respond_in_rest(request.map(Body::new), remote)
+    };
+    let incoming = protocols::split(unlimited_connections(listener), (http1.clone(), in_rest), Semaphore::MAX_PERMITS, || ());
+    let http2 = settings()
+        .initial_stream_window_size(limits::PUBLIC_STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(limits::PUBLIC_CONNECTION_WINDOW_BYTES)
+        .serve_with_incoming_shutdown(port, incoming.map(Ok::<_, Infallible>), stopped(signals.stop));
+    tokio::try_join!(http2, http1.drained().map(Ok))?;
+    Ok(())
+}
+
+/// Returns the services of the real ledger, and those of the drills.
+fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Result<[Routes; 2], ServeError> {
+    let support = accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
+    let payments_of = |admin: &Admin| accepting!(PaymentServiceServer::new(admin.payments()), CALL_BYTES_MAX);
+    let secrets_of = |admin: Admin| accepting!(DrillLedgerServiceServer::new(admin), CALL_BYTES_MAX);
+    let service_of = |admin| accepting!(AdminServiceServer::new(admin), CLIENT_MESSAGE_BYTES_MAX);
+    let [for_service, for_payments, for_secrets] = [(); 3].map(|()| admin.clone());
+    let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.of_drill(drill))))
+        .add_service(PerDrill::new(move |drill| payments_of(&for_payments.of_drill(drill))))
+        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.of_drill(drill))))
+        .add_service(support.clone());
+    let real = standard_services(proto::OPERATOR_DESCRIPTORS, signals)?
+        .add_service(accepting!(BackupServiceServer::new(admin.backups()), CALL_BYTES_MAX))
+        .add_service(accepting!(MemberServiceServer::new(admin.members()), CLIENT_MESSAGE_BYTES_MAX))
+        .add_service(accepting!(KeyServiceServer::new(admin.keys()), CLIENT_MESSAGE_BYTES_MAX))
+        .add_service(payments_of(&admin))
+        .add_service(secrets_of(admin.clone()))
+        .add_service(support)
+        .add_service(service_of(admin));
+    #[cfg(feature = "drill-controls")]
+    let real = real.add_service(crate::transport::admin::drill::service());
+    Ok([real, drills])
+}
+
+#[derive(Clone)]
+struct AdminPort {
+    grpc: Guarded,
+    rest: Arc<Rest>,
+}
+
+impl AdminPort {
+    fn respond_in_rest(&self, request: Request<Body>, remote: &Remote) -> BoxFuture<'static, Response<Body>> {
+        self.rest.respond(request, remote, |mut call| {
+            call.extensions_mut().insert(remote.clone());
+            if let Some(decoder) = Decoder::take_from(&mut call) {
+                let limited = |body| LimitedBody::unary(body, CALL_BYTES_MAX, limits::CALL_BODY_TIMEOUT).boxed();
+                call = call.map(|body| decoder.decode_lazily(limited(body), CALL_BYTES_MAX));
+            }
+            self.grpc.clone().call(call)
+        })
+    }
+}
+
+impl Service<Request<Body>> for AdminPort {
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
+        if rest::is_grpc(&request) {
+            return self.grpc.call(request).map_ok(of_library::explain).boxed();
+        }
+        let remote = request.extensions_mut().remove::<Remote>().unwrap_or_default();
+        self.respond_in_rest(request, &remote).map(Ok).boxed()
+    }
+}

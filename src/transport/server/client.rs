@@ -1,0 +1,112 @@
+//! Server of the client port. gRPC and REST calls pass the same access check and load shedding.
+
+use std::sync::Arc;
+
+use futures_util::{FutureExt, TryFutureExt};
+use hyper::Request;
+use hyper::body::Incoming;
+use tonic::body::Body;
+use tonic::codegen::Service;
+
+use super::{ServeError, Signals, standard_services};
+use crate::limits;
+use crate::proto;
+use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
+use crate::proto::v1::stamp_service_server::StampServiceServer;
+use crate::transport::admission::load_shed::{LoadShed, NodeCallbacks};
+use crate::transport::connection::http2::{self, CallResponse, headers_only_response};
+use crate::transport::connection::listener::{Listener, connections};
+use crate::transport::connection::shutdown::stopped;
+use crate::transport::connection::{http1, protocols};
+use crate::transport::drill_ledger::{self, PerDrill};
+use crate::transport::errors::of_library;
+use crate::transport::handler::Handler;
+use crate::transport::issuance::Issuance;
+use crate::transport::issuance::stamps::PublicUrl;
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::metrics::CallMetrics;
+use crate::transport::rest::{self, Rest};
+use crate::transport::security::Remote;
+
+const ISSUANCE: &str = "/stampede.v1.IssuanceService/";
+const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
+const STAMPS: &str = "/stampede.v1.StampService/";
+
+/// Serves the client port: issuance and stamps in gRPC and REST, the verification page, health and
+/// reflection.
+///
+/// # Errors
+/// The descriptors cannot be read.
+pub async fn serve_client<N: LedgerNode>(
+    listener: impl Into<Listener>,
+    handler: Handler<N>,
+    calls: Arc<CallMetrics>,
+    signals: Signals,
+) -> Result<(), ServeError> {
+    let listener = listener.into();
+    let rest = Arc::new(Rest::of_client_port(listener.access.clone()).map_err(ServeError::Reflection)?);
+    let grpc = Arc::new(grpc_services(&listener, handler, &calls, &signals)?);
+    let in_rest = {
+        let grpc = grpc.clone();
+        move |request: Request<Incoming>, remote: &Remote| {
+            rest.respond(request, remote, |call| match grpc(call, remote) {
+                Ok(served) => served,
+                Err(headers) => std::future::ready(Ok(headers_only_response(headers))).boxed(),
+            })
+        }
+    };
+    let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
+    let count_rejected = move || calls.client_connections_turned_away.add(1);
+    let incoming = connections(listener, limits::CLIENT_SOCKETS_MAX, count_rejected.clone());
+    let incoming = protocols::split(incoming, (http1.clone(), in_rest.clone()), limits::CLIENT_CONNECTIONS_MAX, count_rejected);
+    let in_http2 = move |request: Request<Incoming>, remote: &Remote| {
+        if rest::is_grpc(&request) {
+            grpc(request.map(Body::new), remote)
+        } else {
+            Ok(in_rest(request, remote).map(Ok).boxed())
+        }
+    };
+    tokio::join!(http2::serve(incoming, in_http2, stopped(signals.stop)), http1.drained());
+    Ok(())
+}
+
+/// Returns the function that checks, admits and serves one gRPC call.
+fn grpc_services<N: LedgerNode>(
+    listener: &Listener,
+    handler: Handler<N>,
+    calls: &Arc<CallMetrics>,
+    signals: &Signals,
+) -> Result<impl Fn(Request<Body>, &Remote) -> CallResponse + Send + Sync + use<N>, ServeError> {
+    let (limiter, node, stop) = (handler.limiter().clone(), handler.node().clone(), signals.stop.clone());
+    let callbacks = || NodeCallbacks::new(node.clone());
+    let stamps = StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
+    let stamps = LoadShed::new(accepting!(stamps, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
+    let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
+        let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
+        accepting!(service, limits::CLIENT_MESSAGE_BYTES_MAX).max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
+    };
+    let real = LoadShed::new(service_of(handler.clone(), calls), limiter.clone(), calls.clone(), callbacks());
+    let drill_calls = calls.of_drills().clone();
+    let drills = PerDrill::new(move |drill| service_of(handler.of_ledger(Some(drill)), &drill_calls));
+    let drills = LoadShed::new(drills, limiter, calls.of_drills().clone(), callbacks());
+    let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
+    let (access, public_url) = (listener.access.clone(), listener.public_url.as_deref().map(|url| PublicUrl(url.into())));
+    Ok(move |mut request: Request<Body>, remote: &Remote| {
+        let revocable = match access.authorize(&mut request, remote) {
+            Ok(revocable) => revocable,
+            Err(failure) => return real.deny(failure, request),
+        };
+        let call = |request| if drill_ledger::of(&request).is_some() { drills.call(request) } else { real.call(request) };
+        match request.uri().path() {
+            SUBMIT_STREAM => Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
+            path if path.starts_with(ISSUANCE) => call(request),
+            path if path.starts_with(STAMPS) => {
+                if let Some(url) = public_url.clone().or_else(|| PublicUrl::of(&request, remote)) {
+                    request.extensions_mut().insert(url);
+                }
+                stamps.call(request)
+            }
+            _ => Ok(standard.clone().call(request).map_ok(of_library::explain).boxed()),
+        }
+    })
+}

@@ -1,0 +1,62 @@
+//! `grpc.health.v1.Health`. Every service of a port has the node's own status.
+//!
+//! tonic's implementation fails a watch of an unknown service, which the protocol forbids, and
+//! cannot end the watches of a port that is closing.
+
+use futures_util::StreamExt;
+use futures_util::stream::{self, BoxStream};
+use tokio_stream::wrappers::WatchStream;
+use tonic::{Request, Response, Status};
+use tonic_health::pb::health_check_response::ServingStatus;
+use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse, health_server};
+
+use super::Signals;
+use crate::transport::connection::shutdown::stopped;
+
+pub(super) struct Health {
+    services: Vec<String>,
+    signals: Signals,
+}
+
+impl Health {
+    pub(super) fn new(services: Vec<String>, signals: Signals) -> Self {
+        Self { services, signals }
+    }
+
+    /// The empty name stands for the whole server.
+    fn knows(&self, request: &HealthCheckRequest) -> bool {
+        request.service.is_empty() || self.services.contains(&request.service)
+    }
+}
+
+fn response(status: ServingStatus) -> HealthCheckResponse {
+    HealthCheckResponse { status: status.into() }
+}
+
+fn status(is_serving: bool) -> ServingStatus {
+    if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing }
+}
+
+#[tonic::async_trait]
+impl health_server::Health for Health {
+    async fn check(&self, request: Request<HealthCheckRequest>) -> Result<Response<HealthCheckResponse>, Status> {
+        if !self.knows(request.get_ref()) {
+            return Err(Status::not_found("this port has no such service"));
+        }
+        Ok(Response::new(response(status(*self.signals.serving.borrow() && !*self.signals.stop.borrow()))))
+    }
+
+    type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
+
+    async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
+        let (is_known, Signals { serving, stop }) = (self.knows(request.get_ref()), self.signals.clone());
+        // A watch that stayed open would keep the port from closing.
+        let until_stop = WatchStream::new(serving).chain(stream::pending()).take_until(stopped(stop));
+        let mut last = None;
+        let changes = until_stop.chain(stream::iter([false])).filter_map(move |is_serving| {
+            let now = if is_known { status(is_serving) } else { ServingStatus::ServiceUnknown };
+            std::future::ready((last.replace(now) != Some(now)).then(|| Ok(response(now))))
+        });
+        Ok(Response::new(changes.boxed()))
+    }
+}

@@ -1,0 +1,97 @@
+//! The three gRPC servers, with their services and settings.
+//!
+//! Each `serve_*` function runs until `stop` becomes true. It then accepts no new calls, finishes
+//! those in flight, and returns. The code that stops the node limits how long it waits for that.
+
+/// Sets the size limit of a service's requests, and accepts compressed ones.
+macro_rules! accepting {
+    ($service:expr, $bytes_max:expr) => {
+        $service
+            .max_decoding_message_size($bytes_max)
+            .accept_compressed(tonic::codec::CompressionEncoding::Gzip)
+            .accept_compressed(tonic::codec::CompressionEncoding::Deflate)
+    };
+}
+
+mod admin;
+mod client;
+mod health;
+mod reflection;
+
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use tokio::sync::watch;
+use tonic::service::Routes;
+use tonic::transport::Server;
+use tonic_health::pb::health_server::HealthServer;
+
+use crate::limits;
+use crate::proto::raft::peer_service_server::PeerServiceServer;
+use crate::transport::connection::listener::{Listener, unlimited_connections};
+use crate::transport::connection::shutdown::stopped;
+use crate::transport::handler::OnStorageError;
+use crate::transport::ledger_node::ClusterNode;
+use crate::transport::metrics::CallMetrics;
+use crate::transport::peer_service::Peers;
+use crate::transport::peers::ClusterIdentity;
+use crate::transport::security::Guarded;
+pub use admin::serve_admin;
+pub use client::serve_client;
+
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    #[error("the listener failed: {0}")]
+    Listener(#[from] tonic::transport::Error),
+    #[error("failed to set up reflection: {0}")]
+    Reflection(String),
+}
+
+/// Signals from the process that runs the node to its ports.
+#[derive(Debug, Clone)]
+pub struct Signals {
+    /// Health status for `grpc.health.v1`: true means SERVING.
+    pub serving: watch::Receiver<bool>,
+    /// Becomes true to close the port.
+    pub stop: watch::Receiver<bool>,
+}
+
+/// Settings for peers, of which there are few.
+fn settings() -> Server {
+    Server::builder()
+        .tcp_nodelay(true)
+        .initial_stream_window_size(limits::HTTP2_STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(limits::HTTP2_CONNECTION_WINDOW_BYTES)
+        .max_concurrent_streams(limits::CONNECTION_CALLS_MAX)
+        .http2_keepalive_interval(Some(limits::HTTP2_KEEP_ALIVE_INTERVAL))
+        .http2_keepalive_timeout(Some(limits::HTTP2_KEEP_ALIVE_TIMEOUT))
+        .http2_max_pending_accept_reset_streams(Some(limits::CONNECTION_CALLS_MAX as usize))
+}
+
+/// Serves the peer port. It has no health or reflection, because only peers should use it.
+///
+/// # Errors
+/// The listener failed.
+pub async fn serve_peers(
+    listener: impl Into<Listener>,
+    node: ClusterNode,
+    identity: ClusterIdentity,
+    calls: Arc<CallMetrics>,
+    on_storage_error: OnStorageError,
+    stop: watch::Receiver<bool>,
+) -> Result<(), ServeError> {
+    let service = PeerServiceServer::new(Peers::new(node, identity, calls, on_storage_error, stop.clone()))
+        .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
+    let listener = listener.into();
+    let guarded = Guarded { access: listener.access.clone(), real: Routes::new(service).prepare(), drills: Routes::default() };
+    let incoming = unlimited_connections(listener).map(Ok::<_, std::io::Error>);
+    Ok(settings().serve_with_incoming_shutdown(guarded, incoming, stopped(stop)).await?)
+}
+
+/// Returns the standard services of a port: health checks and reflection.
+fn standard_services(descriptors: &[u8], signals: &Signals) -> Result<Routes, ServeError> {
+    let described = reflection::Reflection::new(descriptors).map_err(ServeError::Reflection)?;
+    let health = health::Health::new(described.service_names(), signals.clone());
+    Ok(described.add_to(Routes::new(accepting!(HealthServer::new(health), limits::CALL_BYTES_MAX))))
+}
