@@ -15,8 +15,9 @@
 //!   catches typing errors without the key.
 //!
 //! The ledger stores only numbers, and the request handler generates the codes. A code has one
-//! spelling: upper case, no spaces. The vectors in `tests/domain/serial_code.rs` are frozen,
-//! because printed codes outlive any version of this file.
+//! clean spelling, upper case without spaces, and [`normalize`] recovers it from typed text. The
+//! vectors in `tests/domain/serial_code.rs` are frozen, because printed codes outlive any version
+//! of this file.
 
 use std::fmt;
 
@@ -72,7 +73,7 @@ impl fmt::Debug for SerialKey {
     }
 }
 
-/// A code that was made with a key: 22 ASCII characters.
+/// A well-formed code in its clean spelling. Only [`verify`] tells whether it is genuine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SerialCode([u8; CODE_CHARS]);
 
@@ -80,6 +81,14 @@ impl SerialCode {
     #[must_use]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("made of ASCII characters")
+    }
+
+    /// Whether `typed` ends in this code's own check character, and not in a look-alike. A
+    /// look-alike can hide a typing error elsewhere, so such a code that fails [`verify`] is
+    /// mistyped rather than forged.
+    #[must_use]
+    pub fn has_check_as_typed(&self, typed: &str) -> bool {
+        significant(typed).next_back() == Some(char::from(self.0[CHECK_AT]))
     }
 }
 
@@ -89,7 +98,8 @@ impl fmt::Display for SerialCode {
     }
 }
 
-/// The reason that a code is invalid. The public API reports all three as forged.
+/// The reason that a code is invalid. The public API reports all three as forged, and marks the
+/// first two as mistyped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Forged {
     #[error("not 22 characters from the code alphabet")]
@@ -110,7 +120,56 @@ pub fn encode(key: &SerialKey, series: SeriesCode, number: StampNumber) -> Seria
     SerialCode(code)
 }
 
-/// The stamp that a code names. Says nothing of whether it is issued.
+/// Returns the clean spelling of a code as a person typed or pasted it: in any letter case, with
+/// spaces and dashes, with O for 0, and with I or L for 1. It needs no key, and does not tell
+/// whether the code is genuine.
+///
+/// # Errors
+/// [`Forged::Malformed`] or [`Forged::Mistyped`].
+pub fn normalize(typed: &str) -> Result<SerialCode, Forged> {
+    let (mut characters, mut code) = (significant(typed).map(as_digit), [0; CODE_CHARS]);
+    for place in &mut code[..CHECK_AT] {
+        let byte = characters.next().and_then(|character| u8::try_from(character).ok());
+        *place = byte.filter(|byte| CROCKFORD.contains(byte)).ok_or(Forged::Malformed)?;
+    }
+    let (Some(last @ ('0'..='9' | 'A'..='Z')), None) = (characters.next(), characters.next()) else {
+        return Err(Forged::Malformed);
+    };
+    // The check character is base 36, so it may really be O, I or L. The others determine which.
+    code[CHECK_AT] = check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
+    if as_digit(char::from(code[CHECK_AT])) == last { Ok(SerialCode(code)) } else { Err(Forged::Mistyped) }
+}
+
+/// Returns the clean spelling of a typed series code, by the rules of [`normalize`]. The result may
+/// still be invalid.
+#[must_use]
+pub fn normalize_series(typed: &str) -> String {
+    significant(typed).map(as_digit).collect()
+}
+
+/// The characters of typed text in upper case, without separators.
+fn significant(typed: &str) -> impl DoubleEndedIterator<Item = char> {
+    typed.chars().filter(|character| !is_separator(*character)).map(|character| character.to_ascii_uppercase())
+}
+
+/// White space, dashes, and the invisible marks that come with text copied from a PDF or a chat.
+fn is_separator(character: char) -> bool {
+    let is_dash = matches!(character, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{fe58}' | '\u{fe63}' | '\u{ff0d}');
+    let is_invisible =
+        matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}' | '\u{202c}' | '\u{2060}' | '\u{feff}');
+    character.is_whitespace() || is_dash || is_invisible
+}
+
+/// Crockford's alphabet omits the letters that look like digits, so that they can be read as such.
+const fn as_digit(character: char) -> char {
+    match character {
+        'O' => '0',
+        'I' | 'L' => '1',
+        other => other,
+    }
+}
+
+/// The stamp that a code in its clean spelling names. Says nothing of whether it is issued.
 ///
 /// # Errors
 /// This system never gave out `text` with this key.

@@ -1,10 +1,16 @@
 //! Fuzz target of printed stamp codes.
 
-use crate::domain::serial_code::{Forged, SerialKey, encode, verify};
+use crate::domain::serial_code::{Forged, SerialKey, encode, normalize, verify};
 use crate::domain::{SeriesCode, StampNumber};
 use crate::limits::STAMP_NUMBER_MAX;
 
 const KEY: SerialKey = SerialKey::from_bytes([7; 32]);
+
+/// The letters and digits that a reader can tell apart.
+fn as_read(text: &str) -> String {
+    let text: String = text.chars().filter(char::is_ascii_alphanumeric).collect();
+    text.to_ascii_uppercase().replace('O', "0").replace(['I', 'L'], "1")
+}
 
 /// Takes the input as a code, and then as a series, a number and a typing error.
 fn check(input: &[u8]) {
@@ -13,7 +19,12 @@ fn check(input: &[u8]) {
     let completed = ('0'..='9').chain('A'..='Z').map(|check| format!("{text}{check}"));
     for code in completed.chain([text.to_string()]) {
         if let Ok((series, number)) = verify(&KEY, &code) {
-            assert_eq!(encode(&KEY, series, number).as_str(), code, "a code has one spelling");
+            assert_eq!(encode(&KEY, series, number).as_str(), code, "a code has one clean spelling");
+        }
+        if let Ok(clean) = normalize(&code) {
+            assert_eq!(normalize(clean.as_str()), Ok(clean));
+            assert!(matches!(verify(&KEY, clean.as_str()), Ok(_) | Err(Forged::NotOurs)), "it is well-formed");
+            assert_eq!(as_read(clean.as_str()), as_read(&code));
         }
     }
     let Some((&[at, typed, ref number @ ..], series)) = input.split_first_chunk::<10>() else { return };
@@ -25,6 +36,11 @@ fn check(input: &[u8]) {
     let (mut mistyped, at) = (code.clone(), usize::from(at) % code.len());
     mistyped.replace_range(at..=at, &char::from(typed).to_string());
     assert!(mistyped == code || matches!(verify(&KEY, &mistyped), Err(Forged::Mistyped | Forged::Malformed)));
+    match normalize(&mistyped) {
+        Ok(clean) if as_read(&mistyped) == as_read(&code) => assert_eq!(clean.as_str(), code),
+        Ok(clean) => assert!(!clean.has_check_as_typed(&mistyped) && verify(&KEY, clean.as_str()).is_err()),
+        Err(_) => assert_ne!(as_read(&mistyped), as_read(&code)),
+    }
 }
 
 #[test]
@@ -37,4 +53,5 @@ fn fuzz_serial_codes() {
 #[test]
 fn long_code_is_malformed() {
     assert_eq!(verify(&KEY, &"A".repeat(1 << 24)), Err(Forged::Malformed));
+    assert_eq!(normalize(&"A".repeat(1 << 24)), Err(Forged::Malformed));
 }

@@ -1,6 +1,6 @@
 //! Serial codes: frozen vectors, typing errors and forgeries.
 
-use stampede::domain::serial_code::{Forged, SerialKey, encode, verify};
+use stampede::domain::serial_code::{Forged, SerialKey, encode, normalize, normalize_series, verify};
 use stampede::domain::{SeriesCode, StampNumber};
 use stampede::limits::STAMP_NUMBER_MAX;
 
@@ -83,7 +83,7 @@ fn code_from_another_key_is_rejected() {
 }
 
 #[test]
-fn code_has_one_spelling() {
+fn verification_takes_only_the_clean_spelling() {
     let code = encode(&counting_key(), stamp("A24", 5).0, stamp("A24", 5).1);
     let code = code.as_str();
     let spellings = [
@@ -100,6 +100,61 @@ fn code_has_one_spelling() {
     for spelling in spellings {
         assert_eq!(verify(&counting_key(), &spelling), Err(Forged::Malformed), "{spelling:?}");
     }
+}
+
+#[test]
+fn typed_code_gives_the_clean_one() {
+    let mut endings = std::collections::BTreeSet::new();
+    for number in 0..500 {
+        let (series, number) = stamp("A10", number);
+        let code = encode(&counting_key(), series, number);
+        let text = code.as_str();
+        endings.extend(text.chars().last());
+        let grouped = |separator| [&text[..3], &text[3..12], &text[12..21], &text[21..]].join(separator);
+        let separators = ["-", " ", " - ", "\u{a0}", "\u{202f}", "\u{2011}", "\u{2013}", "\u{2212}", "\u{ad}\r\n", "\u{200b}"];
+        let others = [
+            text.to_owned(),
+            text.to_lowercase(),
+            format!("\u{feff}\t{text}\n"),
+            text.replace('0', "O").replace('1', "I"),
+            text.replace('0', "o").replace(['1', 'I'], "l"),
+            text.replace('O', "0").replace(['I', 'L'], "1"),
+        ];
+        for typed in separators.map(grouped).into_iter().chain(others) {
+            assert_eq!(normalize(&typed), Ok(code), "{typed:?}");
+        }
+    }
+    assert_eq!(endings.len(), 36, "codes end in every character, O, I, L and U included");
+    assert_eq!(normalize_series(" aIo "), "A10");
+}
+
+#[test]
+fn text_that_is_no_code_is_malformed() {
+    let code = "A240003NQK8NEQPGMF990V";
+    let [short, long] = [code[..21].to_owned(), format!("{code}0")];
+    let replaced = [("Q", "U"), ("P", "U"), ("A", "\u{410}"), ("V", "?"), ("K", "\u{14b}"), ("8", "\u{202e}8")];
+    for typed in replaced.map(|(from, to)| code.replace(from, to)).into_iter().chain([short, long, "-".repeat(22)]) {
+        assert_eq!(normalize(&typed), Err(Forged::Malformed), "{typed:?}");
+    }
+}
+
+/// Reading a last O as 0 weakens the check character, which must not make a slip look like forgery.
+#[test]
+fn every_wrong_character_is_recognised_as_a_typing_error() {
+    let mut hidden_by_look_alike = 0;
+    for number in 0..100 {
+        let (series, number) = stamp("A24", number);
+        let code = encode(&counting_key(), series, number);
+        for (at, other) in (0..22).flat_map(|at| ('0'..='9').chain('A'..='Z').map(move |other| (at, other))) {
+            let mut typed = code.to_string();
+            typed.replace_range(at..=at, &other.to_string());
+            if let Some(read) = normalize(&typed).ok().filter(|read| *read != code) {
+                assert!(!read.has_check_as_typed(&typed) && verify(&counting_key(), read.as_str()).is_err(), "{typed}");
+                hidden_by_look_alike += 1;
+            }
+        }
+    }
+    assert!(hidden_by_look_alike > 0);
 }
 
 /// A forger, or a clerk who reads 1 as I: the check character alone would let them through.

@@ -307,6 +307,36 @@ async fn forged_code_is_detected_without_a_read() {
 }
 
 #[tokio::test]
+async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery() {
+    let (mut client, _port) = serve(node(issues(2))).await;
+    let mut ask = async |code: &str| {
+        let request = v1::VerifySerialRequest { code: code.to_owned(), ..Default::default() };
+        client.verify_serial(request).await.unwrap().into_inner()
+    };
+    let ending_in_o = |key: SerialKey| {
+        let mut codes = (1_000..).map(|number| serial_code::encode(&key, series_code(), StampNumber::new(number).unwrap()));
+        codes.find(|code| code.as_str().ends_with('O')).unwrap().to_string()
+    };
+    let (genuine, made_up) = (ending_in_o(key()), ending_in_o(SerialKey::from_bytes([8; 32])));
+    let clean = ask(&genuine).await;
+    assert_eq!((clean.status(), clean.mistyped, &clean.code), (v1::SerialStatus::Unknown, false, &genuine));
+    let grouped = format!(" {}\u{2013}{}", &genuine[..3], &genuine[3..]);
+    for typed in [grouped, genuine.replace('0', "O").to_lowercase(), genuine.replace('O', "0")] {
+        assert_eq!(ask(&typed).await, clean, "{typed}");
+    }
+    for (typed, mistyped) in [
+        (made_up.to_lowercase(), false),
+        (made_up.replace('O', "0"), true),
+        (genuine.replace('O', "7"), true),
+        (genuine[1..].to_owned(), true),
+        (String::new(), true),
+    ] {
+        let forged = v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), mistyped, ..Default::default() };
+        assert_eq!(ask(&typed).await, forged, "{typed}");
+    }
+}
+
+#[tokio::test]
 async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_key() {
     let (new_key, mut there) = (SerialKey::from_bytes([8; 32]), node(issues(2)));
     let rotation = KeyRotation { from: key().key_check(), to: new_key.key_check(), place: Place { log_index: 2, offset: 0 } };

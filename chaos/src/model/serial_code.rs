@@ -63,7 +63,8 @@ impl SerialCodes {
         CodesSeen::of(codes.iter().map(String::as_str))
     }
 
-    /// The stamp that a genuine code names.
+    /// The stamp that a genuine code names. The system also reads typed spellings, but the tool
+    /// sends only clean ones.
     #[must_use]
     pub fn read(&self, code: &str) -> Option<(SeriesCode, u64)> {
         let bytes = code.as_bytes();
@@ -136,6 +137,7 @@ mod tests {
             assert_eq!(check, check_character(body.as_bytes()).to_string(), "{forged}");
             assert_eq!(forged[..12], codes.code(*b"A24", number)[..12], "series and number stay");
             assert_eq!(codes.read(&forged), None, "{forged}");
+            assert!(body.bytes().all(|byte| DIGITS.contains(&byte)), "{forged} may be a typed spelling of a genuine code");
         }
     }
 

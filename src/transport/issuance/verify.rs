@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::Issuance;
 use crate::consensus::Consistency;
-use crate::domain::serial_code::{self, Forged};
+use crate::domain::serial_code;
 use crate::domain::{DocumentDigest, LedgerView, SeriesCode, StampNumber, drill, restore, serial_keys};
 use crate::proto::v1;
 use crate::storage::codec::corrupt;
@@ -26,18 +26,19 @@ impl<N: LedgerNode> Issuance<N> {
         let until = Instant::now() + within;
         let consistency = validate::consistency(request.consistency)?;
         let document = validate::optional_document(&request.document_sha256)?;
-        let mut verdicts = self.handler.keys().keys().map(|key| serial_code::verify(key, &request.code));
-        Ok(match verdicts.find(|verdict| *verdict != Err(Forged::NotOurs)) {
-            Some(Ok(stamp)) => self.serial_status(&request.code, stamp, document, rights, consistency, within).await?,
-            Some(Err(_)) => forged(),
-            None if serial_code::verify(&drill::SERIAL_KEY, &request.code).is_ok() => {
+        let Ok(clean) = serial_code::normalize(&request.code) else { return Ok(mistyped()) };
+        let code = clean.as_str();
+        let stamp = self.handler.keys().keys().find_map(|key| serial_code::verify(key, code).ok());
+        Ok(match stamp {
+            Some(stamp) => self.serial_status(code, stamp, document, rights, consistency, within).await?,
+            None if serial_code::verify(&drill::SERIAL_KEY, code).is_ok() => {
                 v1::VerifySerialResponse { status: v1::SerialStatus::Test.into(), ..Default::default() }
             }
             None => {
-                if let Some(Ok(series)) = request.code.get(..SERIES_CHARS).map(SeriesCode::new) {
+                if let Some(Ok(series)) = code.get(..SERIES_CHARS).map(SeriesCode::new) {
                     self.handler.check_all_keys(series, until).await?;
                 }
-                forged()
+                if clean.has_check_as_typed(&request.code) { forged() } else { mistyped() }
             }
         })
     }
@@ -53,7 +54,12 @@ impl<N: LedgerNode> Issuance<N> {
         consistency: Consistency,
         within: Duration,
     ) -> Result<v1::VerifySerialResponse, Failure> {
-        let stamp = v1::VerifySerialResponse { series_code: series.to_string(), number: number.get(), ..Default::default() };
+        let stamp = v1::VerifySerialResponse {
+            code: code.to_owned(),
+            series_code: series.to_string(),
+            number: number.get(),
+            ..Default::default()
+        };
         let look_up = move |view: &N::View| {
             let Some(holder) = view.holder(series, number)? else {
                 let series = view.series(series)?;
@@ -106,4 +112,9 @@ impl<N: LedgerNode> Issuance<N> {
 
 fn forged() -> v1::VerifySerialResponse {
     v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
+}
+
+/// The status is forged, because released clients know no other for a code that was never issued.
+fn mistyped() -> v1::VerifySerialResponse {
+    v1::VerifySerialResponse { mistyped: true, ..forged() }
 }
