@@ -10,9 +10,12 @@
 //! filter at run time. [`RecentLines`] keeps the newest lines in memory for debug bundles, because
 //! the node does not know where its standard error goes.
 //!
+//! Control characters are escaped, so text from outside cannot start a line or drive a terminal.
+//!
 //! Logging never blocks: lines pass through a bounded queue to a thread that writes them.
 
 mod control;
+mod escape;
 mod filter;
 mod queue;
 mod recent;
@@ -30,6 +33,7 @@ use tracing_subscriber::reload;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 pub use self::control::{LogControl, LogState};
+pub(crate) use self::escape::{escape, escape_lines};
 pub use self::filter::LogFilter;
 use self::queue::LineQueue;
 pub use self::recent::RecentLines;
@@ -119,8 +123,10 @@ struct LineWriter<'a>(&'a RecentLines);
 impl io::Write for LineWriter<'_> {
     /// The subscriber gives each line whole.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.0.keep(line);
-        write(line);
+        let text = String::from_utf8_lossy(line.strip_suffix(b"\n").unwrap_or(line));
+        let escaped = format!("{}\n", escape(&text));
+        self.0.keep(escaped.as_bytes());
+        write(escaped.as_bytes());
         Ok(line.len())
     }
 
