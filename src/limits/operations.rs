@@ -10,6 +10,8 @@ pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay between two rounds over all servers.
 pub const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// `series open` asks before it accepts a shorter payment window, in which no person could pay.
+pub const PAYMENT_WINDOW_USUAL_MIN: Duration = Duration::from_secs(60);
 /// Polling interval while waiting for a new member to join or catch up.
 pub const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Timeout per node for a command that polls all nodes.

@@ -183,7 +183,7 @@ fn terminal_asks_before_recording_money_that_issues_nothing() {
         let mut keyboard = child.stdin.take().unwrap();
         keyboard.write_all(reply.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        (output.status.code(), String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10,000"))
+        (output.status.code(), String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10 000"))
     };
     assert_eq!(pay("1000", "\n"), (Some(5), true));
     assert_eq!(cluster.json(None, &["payment", "list"]), json!([]));

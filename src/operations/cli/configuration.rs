@@ -3,6 +3,7 @@
 use clap::Subcommand;
 
 use super::exit::{Code, Failure};
+use super::output::note;
 use super::{ConfigArgs, output};
 use crate::operations::config::{self, LoadedConfig, Sources};
 use crate::operations::node;
@@ -36,15 +37,15 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
             node::read_certificates(&loaded.config)?;
             node::midtrans_status(&loaded.config)?;
             for warning in loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)) {
-                eprintln!("warning: {warning}");
+                note!("warning: {warning}");
             }
             if !loaded.mistakes.is_empty() {
                 let next = "correct it before the node starts, or its peers will not reach it";
                 return Err(Failure::new(Code::Configuration, loaded.mistakes.join("\n"), next));
             }
             match loaded.config.node.id {
-                0 => eprintln!("the configuration is valid for a node that joins, or has joined, with a token"),
-                id => eprintln!("the configuration of node {id} is valid"),
+                0 => note!("the configuration is valid for a node that joins, or has joined, with a token"),
+                id => note!("the configuration of node {id} is valid"),
             }
         }
         ConfigCommand::Print(args) if args.effective => {

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::connection::{Call, Servers};
 use super::exit::{Code, Failure};
-use super::output::print_line;
+use super::output::{note, print_line};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, InitRequest, OpenSeriesRequest};
 
@@ -47,7 +47,7 @@ pub(super) async fn run(args: &DemoArgs) -> Result<(), Failure> {
         _ = interrupted.recv() => Ok(()),
         _ = terminated.recv() => Ok(()),
     };
-    eprintln!("stopping the demo and removing {}", demo.folder.display());
+    note!("stopping the demo and removing {}", demo.folder.display());
     demo.stop().await;
     result
 }
@@ -192,7 +192,7 @@ impl Demo {
         loop {
             for (has_ended, (id, node)) in ended.iter_mut().zip((1..).zip(&mut self.nodes)) {
                 if let (false, Ok(Some(status))) = (*has_ended, node.process.try_wait()) {
-                    eprintln!("node {id} exited ({status})");
+                    note!("node {id} exited ({status})");
                     *has_ended = true;
                 }
             }
@@ -207,7 +207,7 @@ impl Demo {
     async fn stop(&mut self) {
         for node in &mut self.nodes {
             if let Err(error) = node.process.kill().await {
-                eprintln!("warning: failed to stop a node: {error}");
+                note!("warning: failed to stop a node: {error}");
             }
         }
     }

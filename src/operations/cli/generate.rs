@@ -11,7 +11,7 @@ use clap_mangen::Man;
 
 use super::Cli;
 use super::exit::{Code, Failure};
-use super::output::print;
+use super::output::{note, print};
 
 macro_rules! carried {
     ($path:literal) => {
@@ -112,7 +112,7 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
         GenerateCommand::Man(Folder { dir: None }) => print(&manual()?),
         GenerateCommand::Man(Folder { dir: Some(dir) }) => {
             clap_mangen::generate_to(Cli::command(), dir).map_err(|error| cannot_write(dir, &error))?;
-            eprintln!("wrote the manual to {}", dir.display());
+            note!("wrote the manual to {}", dir.display());
         }
         GenerateCommand::PrometheusRules(args) => print(&rules(args.runbooks.as_deref())),
         GenerateCommand::Dashboards(args) => dashboards(args)?,
@@ -173,7 +173,7 @@ fn write(dir: &Path, name: &str, text: &str) -> Result<(), Failure> {
     let folder = path.parent().filter(|_| dir.is_dir());
     let made = folder.map_or(Ok(()), std::fs::create_dir_all);
     made.and_then(|()| std::fs::write(&path, text)).map_err(|error| cannot_write(&path, &error))?;
-    eprintln!("wrote {}", path.display());
+    note!("wrote {}", path.display());
     Ok(())
 }
 

@@ -1,6 +1,9 @@
 //! Command-line interface of `stampede`. Data goes to standard output and messages to standard
 //! error. Exit codes are stable, and every error suggests a next step.
 
+// `output::note!` escapes text from outside, which `eprintln!` would pass to the terminal.
+#![warn(clippy::print_stderr)]
+
 mod addresses;
 mod audit;
 mod backup;
@@ -19,6 +22,7 @@ mod pages;
 mod repair;
 mod security;
 mod time;
+mod typed;
 mod version;
 
 use cluster::drain;
@@ -40,7 +44,6 @@ use ledger::settings;
 use ledger::stamp;
 use ledger::webhook;
 use security::{cert, context, key};
-use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -50,7 +53,6 @@ use clap::{Args, Parser, Subcommand};
 use self::connection::Servers;
 use self::credentials::Credentials;
 use self::output::Format;
-use super::config::input;
 use super::exit::{self, Code, Failure};
 
 /// Summary for `--help` and the manual page. `docs/cli.md` has the details.
@@ -112,7 +114,7 @@ struct Global {
     #[arg(skip)]
     webhook: Vec<String>,
     /// Time limit for the whole command, including retries
-    #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = input::duration)]
+    #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = typed::duration)]
     timeout: Duration,
     /// Output format
     #[arg(short, long, global = true, value_name = "FORMAT", value_enum, ignore_case = true, default_value_t = Format::Table)]
@@ -277,9 +279,9 @@ pub fn run() -> ExitCode {
     match dispatch(cli).and_then(|()| output::check_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            // The write may fail if the log volume is full. A supervisor still gets the exit code.
-            let _unwritten = writeln!(std::io::stderr(), "{failure}");
-            ExitCode::from(failure.code.number())
+            let code = failure.code.number();
+            output::note_failure(failure);
+            ExitCode::from(code)
         }
     }
 }
@@ -346,6 +348,31 @@ mod tests {
     #[test]
     fn clap_definition_is_consistent() {
         Cli::command().debug_assert();
+    }
+
+    /// clap's own parser of numbers says "invalid digit found in string", which names no remedy.
+    #[test]
+    fn every_amount_count_and_duration_is_read_as_typed() {
+        // Ids and versions are labels rather than quantities.
+        const LABELS: [&str; 8] = ["node", "node_id", "old", "to", "id", "version", "level", "port_base"];
+        let mut commands = vec![Cli::command()];
+        while let Some(command) = commands.pop() {
+            commands.extend(command.get_subcommands().cloned());
+            for argument in command.get_arguments().filter(|argument| !LABELS.contains(&argument.get_id().as_str())) {
+                let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
+                let error = |text| clap::Command::new("c").arg(&alone).try_get_matches_from(["c", text]).err();
+                let name = format!("{} {}", command.get_name(), argument.get_id());
+                assert!(error("x").is_none_or(|error| !error.to_string().contains("invalid digit")), "{name}");
+                let typed = match argument.get_value_names().unwrap_or_default().first().map(clap::builder::Str::as_str) {
+                    Some("RUPIAH") => "Rp20.000,-",
+                    Some("COUNT" | "NUMBER" | "QUANTITY" | "CAPACITY" | "FIRST_NUMBER") => "1.000",
+                    Some("DURATION" | "EVERY" | "WAIT" | "VALID_FOR") => "1,5 detik",
+                    Some("TIME") => "2 Sep 2024 14.00 WIB",
+                    _ => continue,
+                };
+                assert!(error(typed).is_none(), "{name}");
+            }
+        }
     }
 
     #[test]

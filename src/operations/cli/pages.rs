@@ -8,6 +8,7 @@ use comfy_table::{ColumnConstraint, Width};
 use super::exit::Failure;
 use super::output::{self, Format, Record};
 use crate::limits::PAGE_SIZE_MAX;
+use crate::operations::telemetry::escape_lines;
 
 /// One page of a list.
 pub(super) struct Page {
@@ -115,7 +116,8 @@ impl<'a> ListRenderer<'a> {
         if self.printed == 0 {
             return failure;
         }
-        let message = format!("{}; the list was interrupted after {} records", failure.message, self.printed);
+        let message =
+            format!("{}; the list was interrupted after {}", failure.message, output::counted(self.printed, "record"));
         let next = "run the command again to start over; redirect a long list to a file (`> FILE`), as a node keeps an idle \
                     list for only a minute";
         Failure::new(failure.code, message, next)
@@ -124,7 +126,7 @@ impl<'a> ListRenderer<'a> {
 
 /// Renders one page as part of a single JSON array.
 fn json(records: Vec<Record>, is_first: bool, is_last: bool) -> String {
-    let page = format!("{:#}", output::array(records));
+    let page = escape_lines(&format!("{:#}", output::array(records)));
     if is_first && is_last {
         return format!("{page}\n");
     }

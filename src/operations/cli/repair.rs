@@ -49,7 +49,7 @@ pub(super) fn run(format: Format, RepairCommand::Log(args): &RepairCommand) -> R
         }
     };
     output::print_record(format, record(&repair, outcome));
-    eprintln!("{advice}");
+    output::note_lines(&advice);
     Ok(())
 }
 

@@ -59,8 +59,8 @@ impl WebhookResponse {
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
         let (kind, stamps) = (reversal.kind.name(), reversal.stamps_voided);
-        let what =
-            format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {stamps} stamps are void, Rp{loss} is lost");
+        let void = if stamps == 1 { "1 stamp is void".to_owned() } else { format!("{stamps} stamps are void") };
+        let what = format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is lost");
         let about = NotificationIds { payment: Some(payment.clone()), order: Some(*order), transaction: None };
         Self { about, extra: Some(("reversal", told)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
     }

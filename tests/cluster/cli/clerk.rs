@@ -65,7 +65,7 @@ fn repeated_manual_payment_counts_once() {
     let due = cluster.stampede(&["refund", "list"]);
     let table = String::from_utf8_lossy(&due.stdout).into_owned();
     assert!(table.contains("the order was already paid"), "{table}");
-    assert!(stderr_of(&due).contains("refunds due: 1, total Rp10,000"), "{}", stderr_of(&due));
+    assert!(stderr_of(&due).contains("refunds due: 1, total Rp10 000"), "{}", stderr_of(&due));
     let settle = ["refund", "settle", "midtrans/p-2", "--amount-idr", "10000", "--reference", "t-1"];
     cluster.json(None, &settle);
     let settled = cluster.json(None, &["payment", "get", "midtrans/p-2"]);
@@ -82,7 +82,7 @@ fn void_shows_the_loss_and_needs_confirmation() {
     let void = ["order", "void", &order];
     let unasked = cluster.stampede(&void);
     assert_eq!(unasked.status.code(), Some(5), "{}", stderr_of(&unasked));
-    for expected in ["Rp7,500 (75 %)", "Rp2,500", "numbers 0 to 0 of series CPN", "--dry-run", "--yes"] {
+    for expected in ["Rp7 500 (75 %)", "Rp2 500", "numbers 0 to 0 of series CPN", "--dry-run", "--yes"] {
         assert!(stderr_of(&unasked).contains(expected), "{expected}: {}", stderr_of(&unasked));
     }
     let planned = cluster.json(None, &[&void[..], &["--dry-run"]].concat());

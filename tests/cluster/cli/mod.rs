@@ -5,5 +5,6 @@ mod clerk;
 mod commands;
 mod diagnostics;
 mod finance;
+mod people;
 mod reconcile;
 mod workbooks;

@@ -87,7 +87,7 @@ fn lost_notifications_are_found_and_recorded_once() {
     assert_eq!(cluster.json(None, &["payment", "list"]).as_array().unwrap().len(), 3, "nothing was changed");
 
     let applied = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
-    assert!(String::from_utf8_lossy(&applied.stderr).contains("1 issued stamps, and 1 became refunds due"), "{applied:?}");
+    assert!(String::from_utf8_lossy(&applied.stderr).contains("1 issued stamps, and 1 left a refund due"), "{applied:?}");
     let again = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
     let left: Value = serde_json::from_slice(&again.stdout).unwrap();
     assert_eq!((again.status.code(), left.as_array().unwrap().len(), &left[0]["order_id"]), (Some(12), 1, &json!(by_hand)));

@@ -11,9 +11,10 @@ use tonic::Streaming;
 use super::super::Global;
 use super::super::connection::Call;
 use super::super::exit::{Code, Failure};
-use super::super::output;
-use super::line::{parse_record, render_line};
+use super::super::output::{self, note};
+use super::line::{LineError, parse_record, render_line};
 use super::progress::Progress;
+use super::saved::Entries;
 use crate::limits;
 use crate::operations::restore::source_failure;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -34,11 +35,17 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64, data_dir: Optio
         let message = format!("{} is being written by another process", path.display());
         Failure::new(Code::Failed, message, "wait for that process to finish, or specify another file")
     })?;
-    let (last, mut chain, first, end) = match find_resume_point(&mut file).map_err(io)? {
+    let resume_point = find_resume_point(&mut file).map_err(io)?;
+    let separator = if matches!(resume_point, ResumePoint::At { lacks_line_break: true, .. }) { "\n" } else { "" };
+    let (last, mut chain, first, end) = match resume_point {
         // Fetch the last record again: if the node's copy differs, the file has another history.
-        ResumePoint::At { position, head, end } => (Some(head), Chain::behind(position, head), position.index, end),
+        ResumePoint::At { position, head, end, .. } => (Some(head), Chain::behind(position, head), position.index, end),
         ResumePoint::Empty if from == 0 => (None, Chain::from_genesis(), 0, 0),
         ResumePoint::Empty => (None, Chain::from_anywhere(), from, 0),
+        ResumePoint::Utf16 => {
+            let message = format!("{} was saved as UTF-16, and cannot be extended", path.display());
+            return Err(Failure::new(Code::VerificationFailed, message, "save it as UTF-8, and repeat the command"));
+        }
         ResumePoint::Invalid => {
             let message = format!("{} does not end with a valid audit line", path.display());
             return Err(Failure::new(Code::VerificationFailed, message, "check the file with `stampede audit verify`"));
@@ -60,6 +67,7 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64, data_dir: Optio
             if written == 0 {
                 // This is the first change to the file: drop a truncated last line.
                 lines.get_mut().set_len(end).and_then(|()| lines.get_mut().seek(SeekFrom::Start(end))).map_err(io)?;
+                write!(lines, "{separator}").map_err(io)?;
             }
             writeln!(lines, "{line}").map_err(io)?;
             written += 1;
@@ -94,7 +102,7 @@ impl Source {
         let Some(dir) = data_dir else { return Ok(Self::Cluster) };
         let node = StoppedNode::open(dir).await.map_err(|error| source_failure(&error))?;
         if let Some(error) = &node.log_error {
-            eprintln!("warning: only the applied entries are exported, because {error}");
+            note!("warning: only the applied entries are exported, because {error}");
         }
         Ok(Self::Stopped(Box::new(node)))
     }
@@ -194,7 +202,9 @@ enum ResumePoint {
         position: LogPosition,
         head: AuditHash,
         end: u64,
+        lacks_line_break: bool,
     },
+    Utf16,
     Invalid,
 }
 
@@ -204,21 +214,30 @@ const LINE_PREFIX: &[u8] = b"{\"commands\":[";
 /// Finds the point at which to resume. It does not modify the file, which may be unrelated.
 fn find_resume_point(file: &mut File) -> std::io::Result<ResumePoint> {
     let length = file.metadata()?.len();
-    let tail_begins = length.saturating_sub(limits::AUDIT_LINE_BYTES_MAX);
+    let mut mark = Vec::new();
+    Read::by_ref(file).take(2).read_to_end(&mut mark)?;
+    if matches!(mark[..], [0xff, 0xfe] | [0xfe, 0xff]) {
+        return Ok(ResumePoint::Utf16);
+    }
+    // Room for a complete entry and a truncated one.
+    let tail_begins = length.saturating_sub(2 * limits::AUDIT_LINE_BYTES_MAX);
     file.seek(SeekFrom::Start(tail_begins))?;
     let mut tail = Vec::new();
     file.read_to_end(&mut tail)?;
-    let Some(end) = tail.iter().rposition(|byte| *byte == b'\n') else {
-        // The file is empty, or holds only the start of a first line.
-        let common = tail.len().min(LINE_PREFIX.len());
-        let is_first_line = tail_begins == 0 && tail[..common] == LINE_PREFIX[..common];
-        return Ok(if is_first_line { ResumePoint::Empty } else { ResumePoint::Invalid });
+    // A power cut may leave zeros in place of the last write.
+    tail.truncate(tail.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
+    let mut entries: Vec<_> = Entries::new(tail.as_slice()).map(|entry| (entry.text.unwrap_or_default(), entry.end)).collect();
+    let truncated = entries.pop_if(|(text, _)| parse_record(text) == Err(LineError::Truncated));
+    let Some((text, end)) = entries.pop() else {
+        // The file is blank, or holds only the start of a first line.
+        let is_begun = |(text, _): (Vec<u8>, _)| text.starts_with(LINE_PREFIX) || LINE_PREFIX.starts_with(&text);
+        let is_empty = tail_begins == 0 && truncated.map_or(tail.len() as u64 == length, is_begun);
+        return Ok(if is_empty { ResumePoint::Empty } else { ResumePoint::Invalid });
     };
-    let begin = tail[..end].iter().rposition(|byte| *byte == b'\n').map_or(0, |before| before + 1);
-    let line = String::from_utf8_lossy(&tail[begin..end]);
-    let Ok(record) = parse_record(&line) else { return Ok(ResumePoint::Invalid) };
+    let Ok(record) = parse_record(&text) else { return Ok(ResumePoint::Invalid) };
     let Ok(decoded) = decode_audit_record(&record) else { return Ok(ResumePoint::Invalid) };
-    Ok(ResumePoint::At { position: decoded.position, head: AuditHash::of(&record), end: tail_begins + end as u64 + 1 })
+    let lacks_line_break = end == tail.len() as u64 && !tail.ends_with(b"\n");
+    Ok(ResumePoint::At { position: decoded.position, head: AuditHash::of(&record), end: tail_begins + end, lacks_line_break })
 }
 
 #[cfg(test)]
@@ -248,9 +267,10 @@ mod tests {
     #[test]
     fn resumes_after_last_complete_line() {
         let ((one, _), (two, head)) = (line(0), line(1));
-        for cut_off in ["", "{\"commands\":[", "{"] {
+        for cut_off in ["", "{\"commands\":[", "{", "{\"commands\":[\r\n", "{\"comm\0\0", "\0\0"] {
             let whole = format!("{one}\n{two}\n");
-            let ResumePoint::At { position, head: found, end } = resumed(&format!("{whole}{cut_off}")) else {
+            let ResumePoint::At { position, head: found, end, lacks_line_break: false } = resumed(&format!("{whole}{cut_off}"))
+            else {
                 panic!("{cut_off}")
             };
             assert_eq!((position.index, found, end), (1, head, whole.len() as u64), "{cut_off}");
@@ -258,6 +278,23 @@ mod tests {
         for nothing in ["", "{\"comm", &one[..one.len() / 2]] {
             assert!(matches!(resumed(nothing), ResumePoint::Empty), "{nothing}");
         }
+    }
+
+    #[test]
+    fn resumes_in_a_file_that_was_saved_again() {
+        let (line, head) = line(0);
+        let indented = format!("{:#}", serde_json::from_str::<serde_json::Value>(&line).expect("JSON"));
+        for (whole, blank) in [(format!("\u{feff}{line}\r\n"), "\r\n \n"), (format!("{indented}\n"), "\n"), (line, "")] {
+            let ResumePoint::At { head: found, end, lacks_line_break, .. } = resumed(&format!("{whole}{blank}")) else {
+                panic!("{whole}")
+            };
+            assert_eq!((found, end, lacks_line_break), (head, whole.len() as u64, blank.is_empty()), "{whole}");
+        }
+    }
+
+    #[test]
+    fn text_after_the_last_line_is_not_dropped_as_truncated() {
+        assert!(matches!(resumed(&format!("{}\nchecked on Monday", line(0).0)), ResumePoint::Invalid));
     }
 
     #[test]

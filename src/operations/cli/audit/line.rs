@@ -2,7 +2,7 @@
 //! bytes from which the hash chain is computed.
 //!
 //! Every other field is derived from `record`, so a line is genuine if rendering its own record
-//! reproduces it exactly. For the same reason, the rendering must never change.
+//! gives the same members and values. For the same reason, the rendering must never change.
 
 use serde_json::{Map, Value, json};
 
@@ -52,9 +52,9 @@ pub(super) enum LineError {
 }
 
 /// Extracts the stored bytes from a line.
-pub(super) fn parse_record(line: &str) -> Result<Vec<u8>, LineError> {
-    let parsed = serde_json::from_str::<Value>(line);
-    let is_begun = !line.trim().is_empty();
+pub(super) fn parse_record(line: &[u8]) -> Result<Vec<u8>, LineError> {
+    let parsed = serde_json::from_slice::<Value>(line);
+    let is_begun = line.trim_ascii_start().starts_with(b"{");
     let parsed =
         parsed.map_err(|error| if error.is_eof() && is_begun { LineError::Truncated } else { LineError::Malformed })?;
     let record = parsed.get("record").and_then(Value::as_str).ok_or(LineError::Malformed)?;

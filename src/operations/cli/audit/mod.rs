@@ -5,6 +5,7 @@ mod line;
 mod money;
 pub(super) mod progress;
 pub(super) mod replay_args;
+mod saved;
 mod verify;
 
 use std::path::PathBuf;
@@ -15,6 +16,7 @@ use serde_json::json;
 pub(super) use self::export::stream_records;
 use super::connection::Call;
 use super::exit::{Code, Failure};
+use super::typed;
 use super::{Global, output};
 use crate::proto::admin::GetStatusRequest;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -31,7 +33,7 @@ pub(super) enum AuditCommand {
         file: PathBuf,
         /// Log index at which a new file starts; `verify` can check only the hash chain of a file
         /// that does not start at 0
-        #[arg(long, value_name = "LOG_INDEX", default_value_t = 0)]
+        #[arg(long, value_name = "LOG_INDEX", default_value_t = 0, value_parser = typed::log_index)]
         from: u64,
         /// Read the data directory of a stopped node instead of asking the cluster; the export ends
         /// at the last entry that the node knows to be committed
@@ -48,7 +50,8 @@ pub(super) enum AuditCommand {
     /// Reports, by line number, lines that were edited, removed, duplicated, reordered or
     /// truncated. Also finds outcomes that the rules would not produce, and money or serial numbers
     /// that do not add up. Exits with 12 on any finding. A file whose last lines were removed is
-    /// still consistent: only --known-head detects that.
+    /// still consistent: only --known-head detects that. Another order of keys, spacing or line
+    /// ending is not an edit.
     Verify {
         /// File written by `audit export`
         file: PathBuf,

@@ -5,6 +5,8 @@ use std::io::IsTerminal as _;
 
 use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressStyle};
 
+use crate::operations::cli::output::note;
+
 pub(in crate::operations::cli) enum Progress {
     Bar(ProgressBar),
     Lines(ProgressLines),
@@ -41,7 +43,7 @@ impl Progress {
     pub(in crate::operations::cli) fn advance(&self, by: u64) {
         match self {
             Self::Bar(bar) => bar.inc(by),
-            Self::Lines(lines) => lines.advance(by).into_iter().for_each(|line| eprintln!("{line}")),
+            Self::Lines(lines) => lines.advance(by).into_iter().for_each(|line| note!("{line}")),
             #[cfg(test)]
             Self::Hidden => {}
         }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::super::exit::{Code, Failure};
+use super::super::output::note;
 use crate::storage::StorageError;
 use crate::storage::offline::{ScratchDir, Verifier, VerifyError};
 
@@ -29,7 +30,7 @@ impl ReplayArgs {
             return Ok(Verifier::resume(dir)?);
         }
         let Some(parent) = self.work_dir.clone().or_else(ScratchDir::default_parent) else {
-            eprintln!("warning: no temporary folder on a disk is writable, so the replay runs in memory; --work-dir names one");
+            note!("warning: no temporary folder on a disk is writable, so the replay runs in memory; --work-dir names one");
             return Ok(Verifier::in_memory());
         };
         Ok(Verifier::temporary(&parent)?)
@@ -42,7 +43,7 @@ pub(in crate::operations::cli) fn conclude(mut verifier: Verifier, result: Resul
     // An interrupted run keeps its replay, unless its last records turn out to be wrong.
     let is_wrong = failure.code == Code::VerificationFailed || matches!(verifier.flush(), Err(VerifyError::Record { .. }));
     if is_wrong && let Err(error) = verifier.reject() {
-        eprintln!("warning: remove `replay` from the state folder: {error}");
+        note!("warning: remove `replay` from the state folder: {error}");
     }
     Err(failure)
 }

@@ -1,18 +1,20 @@
 //! `audit verify`: offline check that an exported file is a complete and valid history.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read as _};
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use serde_json::json;
 
 use super::super::Global;
 use super::super::exit::{Code, Failure};
-use super::super::output::{self, Record};
+use super::super::output::{self, Record, note};
 use super::line::{LineError, parse_record, render_line};
 use super::progress::Progress;
 use super::replay_args::{ReplayArgs, conclude};
-use crate::limits::AUDIT_LINE_BYTES_MAX;
+use super::saved::{Entries, Entry, says_the_same};
+use crate::operations::config::input;
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::decode_audit_link;
 use crate::storage::offline::{Replayed, Verifier, VerifyError};
@@ -26,6 +28,7 @@ struct Verified {
     commands: u64,
     first_index: u64,
     last_index: u64,
+    last_line: u64,
     head: AuditHash,
     /// Index of the entry whose hash is the known head, which authenticates all entries up to it.
     known_index: Option<u64>,
@@ -41,7 +44,7 @@ impl Verified {
 
 /// Parses an audit head: 64 hexadecimal digits.
 pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {
-    let bytes = hex::decode(text).ok().and_then(|bytes| bytes.try_into().ok());
+    let bytes = hex::decode(input::unquote(text)).ok().and_then(|bytes| bytes.try_into().ok());
     bytes.map(AuditHash).ok_or_else(|| "must have 64 hexadecimal digits".to_owned())
 }
 
@@ -58,12 +61,14 @@ pub(super) fn run(
     let opened = File::open(file).map_err(unreadable)?;
     let mut verifier = replay.open()?;
     let progress = Progress::of_bytes("verifying", opened.metadata().map_err(unreadable)?.len());
-    let verified = verify(BufReader::new(opened), known_head, &mut verifier, &progress);
+    // Windows PowerShell saves UTF-16.
+    let decoded = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(opened);
+    let verified = verify(BufReader::new(decoded), known_head, &mut verifier, &progress);
     progress.finish();
     let result = verified.and_then(|verified| {
         output::print_record(global.output, summary(&verified));
         if known_head.is_none() || verified.known_index.is_some_and(|known| known < verified.last_index) {
-            eprintln!("{}", caveat(&verified));
+            note!("{}", caveat(&verified));
         }
         check_result(&verified, known_head.is_some(), chain_only).map_err(failed)
     });
@@ -83,19 +88,6 @@ fn failed(message: String) -> Failure {
     Failure::new(Code::VerificationFailed, message, "preserve the file and every node's data, and investigate who changed what")
 }
 
-/// Like [`BufRead::lines`], but stops reading a line at the limit.
-fn bounded_lines(mut file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
-    std::iter::from_fn(move || {
-        let mut limited = file.by_ref().take(AUDIT_LINE_BYTES_MAX + 1);
-        let line = limited.by_ref().lines().next()?;
-        Some(if limited.limit() > 0 {
-            line
-        } else {
-            Err(io::Error::other(format!("it has more than {AUDIT_LINE_BYTES_MAX} bytes")))
-        })
-    })
-}
-
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
 fn verify(
@@ -104,7 +96,9 @@ fn verify(
     verifier: &mut Verifier,
     progress: &Progress,
 ) -> Result<Verified, Failure> {
-    let read = read_lines(file, known_head, verifier, progress);
+    let mut one_per_line = 0;
+    let read = read_lines(file, known_head, verifier, progress, &mut one_per_line);
+    let replay_failed = |error| replay_failed(error, one_per_line);
     // The replay lags behind the reading, so it may yet find a fault in an earlier line.
     verifier.flush().map_err(replay_failed)?;
     let read = read?;
@@ -112,9 +106,11 @@ fn verify(
     Ok(Verified { replayed, resumed_after: verifier.resumed_after(), ..read })
 }
 
-fn replay_failed(error: VerifyError) -> Failure {
+/// The line of an entry is known for the first `one_per_line` entries, which have one line each.
+fn replay_failed(error: VerifyError, one_per_line: u64) -> Failure {
     match error {
-        VerifyError::Record { index, cause } => failed(format!("line {}: {cause}", index + 1)),
+        VerifyError::Record { index, cause } if index < one_per_line => failed(format!("line {}: {cause}", index + 1)),
+        VerifyError::Record { index, cause } => failed(format!("entry {index}: {cause}")),
         other => other.into(),
     }
 }
@@ -124,11 +120,12 @@ fn read_lines(
     known_head: Option<AuditHash>,
     verifier: &mut Verifier,
     progress: &Progress,
+    one_per_line: &mut u64,
 ) -> Result<Verified, Failure> {
     let mut chain = Chain::from_anywhere();
     let mut verified: Option<Verified> = None;
-    let mut lines = (1_u64..).zip(bounded_lines(file));
-    while let Some((number, line)) = lines.next() {
+    let (mut lines, mut shown) = (Entries::new(file), 0);
+    while let Some(Entry { line: number, text: line, end }) = lines.next() {
         let told = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
         let line = line.map_err(|error| told(&error))?;
         let record = parse_record(&line).map_err(|no_record| match no_record {
@@ -137,48 +134,55 @@ fn read_lines(
                 Failure::new(Code::VerificationFailed, format!("line {number}, the last, is truncated"), next)
             }
             LineError::Truncated => failed(format!("line {number} is truncated")),
+            LineError::Malformed if verified.is_none() && line.starts_with(b"[") => {
+                let next = "if it is a JSON array, write one element per line with `jq -c '.[]'`";
+                Failure::new(Code::VerificationFailed, format!("line {number} is not an audit line"), next)
+            }
             LineError::Malformed => failed(format!("line {number} is not an audit line")),
         })?;
         // Check this before trusting anything else in the line.
-        if render_line(&record).map_err(|error| told(&error))? != line {
+        if !says_the_same(&line, &render_line(&record).map_err(|error| told(&error))?) {
             return Err(failed(format!("line {number} was edited: it does not match its own record")));
         }
         let (position, previous) = decode_audit_link(&record).map_err(|error| told(&error))?;
         let now = match &mut verified {
             Some(now) if position.index != now.next_index() => {
-                let rest = lines.map_while(|(number, line)| Some((number, line.ok()?)));
+                let rest = lines.map_while(|entry| Some((entry.line, entry.text.ok()?)));
                 return Err(failed(describe_misplaced(number, position.index, now, rest)));
             }
             Some(now) if previous != now.head => {
-                let both = format!("line {number} does not follow line {}", number - 1);
+                let both = format!("line {number} does not follow line {}", now.last_line);
                 return Err(failed(format!("{both}: one of the two was edited or replaced")));
             }
             Some(now) => now,
             None => verified.insert(Verified { first_index: position.index, ..Verified::default() }),
         };
+        if number == now.entries + 1 {
+            *one_per_line = number;
+        }
         let fed = match now.first_index {
-            0 => verifier.feed(&record).map_err(replay_failed)?,
+            0 => verifier.feed(&record).map_err(|error| replay_failed(error, *one_per_line))?,
             _ => chain.follow(&record).map_err(|error| told(&error))?,
         };
         now.entries += 1;
         now.commands += fed.body.commands().len() as u64;
-        (now.last_index, now.head) = (position.index, AuditHash::of(&record));
+        (now.last_line, now.last_index, now.head) = (number, position.index, AuditHash::of(&record));
         if known_head == Some(now.head) {
             now.known_index = Some(now.last_index);
         }
-        progress.advance(line.len() as u64 + 1);
+        progress.advance(end - std::mem::replace(&mut shown, end));
     }
     verified.ok_or_else(|| failed("the file is empty".to_owned()))
 }
 
 /// Explains why line `number` holds entry `index` instead of the expected one. `rest` yields the
 /// lines after it.
-fn describe_misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, String)>) -> String {
+fn describe_misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, Vec<u8>)>) -> String {
     let due = before.next_index();
     if (before.first_index..due).contains(&index) {
         return format!("line {number} is a duplicate: entry {index} appears earlier");
     }
-    let is_due = |line: &str| {
+    let is_due = |line: &[u8]| {
         let record = parse_record(line).ok();
         record.is_some_and(|record| decode_audit_link(&record).is_ok_and(|(position, _)| position.index == due))
     };
@@ -235,12 +239,15 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
     };
     match replayed.violations.as_slice() {
         [] => Ok(()),
-        [first, rest @ ..] => Err(format!("{first}, and {} more violations", rest.len())),
+        [only] => Err(only.to_string()),
+        [first, rest @ ..] => Err(format!("{first}, and {}", output::counted(rest.len(), "more violation"))),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
     use crate::domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber, series::SeriesTerms};
     use crate::storage::audit::Replay;
@@ -368,6 +375,33 @@ mod tests {
         }
     }
 
+    fn indented(line: &str) -> String {
+        format!("{:#}", serde_json::from_str::<Value>(line).unwrap())
+    }
+
+    #[test]
+    fn file_that_was_only_saved_again_verifies() {
+        let reordered = |line: &str| format!("{{\"term\":1,{}", line[1..].replace(",\"term\":1", ""));
+        let ways: [&dyn Fn(&str) -> String; 6] = [
+            &reordered,
+            &indented,
+            &|line| indented(line).replace('\n', "\r\n") + "\r",
+            &|line| line.replace("\":", "\" : ").replace(":10,", ":10.0,"),
+            &|line| format!("\u{feff}{line}\r"),
+            &|line| format!("\n\t{line}  \n \n"),
+        ];
+        for saved in ways.map(|way| lines().iter().map(|line| way(line)).collect::<Vec<_>>()) {
+            let verified = verify_lines(&saved, None).unwrap_or_else(|why| panic!("{why}: {saved:?}"));
+            assert_eq!((verified.entries, verified.head), (4, AuditHash::of(&history()[3])));
+            for (from, to) in [("\"B24\"", "\"C24\""), ("\"B24\"", "\"C24\",\"series\":\"B24\"")] {
+                let edited: Vec<_> = saved.iter().map(|line| line.replace(from, to)).collect();
+                let (before, entry) = (edited[..2].join("\n"), &edited[2]);
+                let line = before.split('\n').count() + 1 + usize::from(entry.starts_with('\n'));
+                assert_eq!(error_message(&edited), format!("line {line} was edited: it does not match its own record"));
+            }
+        }
+    }
+
     #[test]
     fn edited_record_breaks_the_chain() {
         let mut records = history();
@@ -401,6 +435,8 @@ mod tests {
         records[3] = crate::storage::codec::encode_audit_record(&forged);
         let lines: Vec<String> = records.iter().map(|record| render_line(record).expect("an audit record")).collect();
         assert!(error_message(&lines).starts_with("line 4: command 3.0: recorded as"));
+        let lines: Vec<_> = lines.iter().map(|line| indented(line)).collect();
+        assert!(error_message(&lines).starts_with("entry 3: command 3.0: recorded as"));
     }
 
     #[test]
@@ -417,7 +453,16 @@ mod tests {
         let archive = File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/fixtures/cluster-0.1.0.tar.gz"));
         let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(archive.unwrap()));
         let export = archive.entries().unwrap().flatten().find(|file| file.path().unwrap().ends_with("audit.jsonl"));
-        BufReader::new(export.unwrap()).lines().map(|line| parse_record(&line.unwrap()).unwrap()).collect()
+        BufReader::new(export.unwrap()).lines().map(|line| parse_record(line.unwrap().as_bytes()).unwrap()).collect()
+    }
+
+    fn numbers_as_floats(value: Value) -> Value {
+        match value {
+            Value::Number(number) => json!(number.as_f64()),
+            Value::Array(values) => values.into_iter().map(numbers_as_floats).collect(),
+            Value::Object(members) => members.into_iter().map(|(key, value)| (key, numbers_as_floats(value))).collect(),
+            other => other,
+        }
     }
 
     /// Takes the input as a file, and then as the record after a history. A mutation would break
@@ -434,16 +479,14 @@ mod tests {
                 result.inspect_err(|why| crate::fuzz::assert_discreet(why, &[])).is_ok()
             };
             if check(input) {
-                assert!(
-                    str::from_utf8(input)
-                        .unwrap()
-                        .lines()
-                        .all(|line| render_line(&parse_record(line).unwrap()).unwrap() == line)
-                );
+                let read = |json: &[u8]| numbers_as_floats(serde_json::from_slice(json).unwrap());
+                for text in Entries::new(input).map(|entry| entry.text.unwrap()) {
+                    assert_eq!(read(&text), read(render_line(&parse_record(&text).unwrap()).unwrap().as_bytes()));
+                }
             }
             let Ok(mut record) = crate::storage::codec::decode_audit_record(input) else { return };
             let line = render_line(input).unwrap();
-            assert!(!line.contains('\n') && parse_record(&line).unwrap() == input);
+            assert!(!line.contains('\n') && parse_record(line.as_bytes()).unwrap() == input);
             check(line.as_bytes());
             let before = HISTORY.iter().take(usize::try_from(record.position.index).unwrap());
             let mut replay = Replay::default();

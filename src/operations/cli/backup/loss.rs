@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::super::exit::{Code, Failure};
 use super::super::output::{self, Format, Record};
+use super::super::typed;
 use crate::domain::SeriesCode;
 use crate::domain::restore::SeriesGap;
 use crate::operations::config::{Config, input};
@@ -20,9 +21,8 @@ pub(super) struct FloorArgs {
 
 fn parse_floor(text: &str) -> Result<(SeriesCode, u64), String> {
     let (series, number) = input::unquote(text).split_once('=').ok_or("must be a series and a number, such as A24=150000")?;
-    let series = SeriesCode::new(&input::trim(series).to_ascii_uppercase()).map_err(|error| format!("the series {error}"))?;
-    // A point or a comma separates thousands in one locale and decimals in another.
-    let number = input::trim(number).parse().map_err(|_| "the number must have only digits, without separators")?;
+    let series = SeriesCode::new(&typed::series(series)?).map_err(|error| format!("the series {error}"))?;
+    let number = typed::count(number).map_err(|why| format!("the number {why}"))?;
     Ok((series, number))
 }
 
@@ -60,11 +60,11 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
         record.push(("gaps", output::array(gaps)));
         output::print_record(format, record);
     }
-    eprintln!(
+    output::note_lines(&format!(
         "Every write after log index {kept} ({}) is lost, even if it was acknowledged.\n\
          The numbers from first_number up to end_number may be in buyers' hands, and are never issued.",
         output::date(time).unwrap_or_default()
-    );
+    ));
 }
 
 fn describe_gap(gap: &SeriesGap) -> Vec<(&'static str, Value)> {
@@ -84,14 +84,14 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
         ("restored_at_index", json!(restored.restored_at_index)),
     ]);
     print_loss(format, record, &restored.loss);
-    eprintln!(
+    output::note_lines(&format!(
         "Next, as docs/disaster-recovery.md describes:\n  \
          1. Make sure that no old node can start again, and give backup.target a new location.\n  \
          2. Start node {} on this directory, and the other members on empty ones.\n  \
          3. Run `stampede init` on node {0}.\n  \
          4. Open a new series for each sealed one, and record the lost payments again.",
         config.node.id
-    );
+    ));
 }
 
 #[cfg(test)]
@@ -100,11 +100,11 @@ mod tests {
 
     #[test]
     fn floor_is_read_as_typed_or_refused_by_name() {
-        for typed in ["A24=1500", " a24 = 1500 ", "\"A24=1500\""] {
+        for typed in ["A24=1500", " a24 = 1500 ", "A24=1.500", "\"A24=1500\""] {
             assert_eq!(parse_floor(typed), Ok((SeriesCode::new("A24").unwrap(), 1500)), "{typed}");
         }
         for (typed, cause) in
-            [("A24", "a series and"), ("A24=1.500", "separators"), ("A24=-1", "digits"), ("A=1", "the series")]
+            [("A24", "a series and"), ("A24=1.5", "whole number"), ("A24=-1", "whole number"), ("A=1", "the series")]
         {
             assert!(parse_floor(typed).is_err_and(|error| error.contains(cause)), "{typed}");
         }

@@ -15,11 +15,14 @@ use serde_json::json;
 
 use super::audit::progress::Progress;
 use super::exit::Failure;
+use super::output::note;
+use super::typed;
 use super::{Global, output};
 use crate::operations::backup::location::Location;
 use crate::operations::backup::prune::{self, Retention};
 use crate::operations::backup::target::Target;
 use crate::operations::backup::{Amount, Observer};
+use crate::operations::config::input;
 use crate::storage::offline::ScratchDir;
 
 #[derive(Debug, Subcommand)]
@@ -76,16 +79,28 @@ pub(super) struct PruneArgs {
     #[command(flatten)]
     at: TargetArg,
     /// Keep this many of the newest backups
-    #[arg(long, value_name = "COUNT", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, value_name = "COUNT", group = "keep", value_parser = parse_keep_last)]
     keep_last: Option<u16>,
     /// Keep every backup that is at most this old, such as 30d
-    #[arg(long, value_name = "DURATION", group = "keep", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", group = "keep", value_parser = parse_keep_within)]
     keep_within: Option<Duration>,
     /// Show what would be removed, and change nothing
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
     work: WorkDirArg,
+}
+
+fn parse_keep_last(text: &str) -> Result<u16, &'static str> {
+    Some(typed::count(text)?).filter(|count| *count > 0).ok_or("must be at least 1")
+}
+
+/// Refuses `6m`, which would remove half a year of backups if it was meant as months.
+fn parse_keep_within(text: &str) -> Result<Duration, String> {
+    match input::unquote(text).strip_suffix('m').and_then(|number| number.trim().parse::<u64>().ok()) {
+        Some(number) => Err(format!("may be minutes or months: write {number}min or {number}months")),
+        None => typed::duration(text),
+    }
 }
 
 pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), Failure> {
@@ -143,12 +158,25 @@ impl Observer for Steps {
 
     fn note(&self, text: &str) {
         self.finish();
-        eprintln!("{text}");
+        note!("{text}");
     }
 }
 
 impl Drop for Steps {
     fn drop(&mut self) {
         self.finish();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retention_that_may_mean_months_is_refused() {
+        assert_eq!(parse_keep_within("6m").unwrap_err(), "may be minutes or months: write 6min or 6months");
+        for (text, minutes) in [("6min", 6), ("1h 6m", 66), ("1 jam", 60)] {
+            assert_eq!(parse_keep_within(text), Ok(Duration::from_secs(minutes * 60)), "{text}");
+        }
     }
 }

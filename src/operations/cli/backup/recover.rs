@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::super::exit::{Code, Failure};
-use super::super::output::{self, Format, Record};
+use super::super::output::{self, Format, Record, note};
 use super::super::{ConfigArgs, Global, configuration};
 use super::Steps;
 use super::loss::{self, FloorArgs};
@@ -57,7 +57,7 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
     let planned = survivors.plan(&floors)?;
     loss::print_loss(format, describe(format, &survivors), &planned);
     let name = &survivors.best().node.identity.cluster_name;
-    eprintln!("To accept this, run `stampede recover apply` with the same flags, --config and --confirm {name}.");
+    note!("To accept this, run `stampede recover apply` with the same flags, --config and --confirm {name}.");
     Ok(())
 }
 
@@ -82,14 +82,14 @@ async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
     let survivors = Survivors::open(&args.dirs).await?;
     for Survivor { dir, node } in survivors.all() {
         if let Some(error) = &node.log_error {
-            eprintln!(
+            note!(
                 "warning: only the ledger in {} is used, because {error}; `stampede repair log` may save more",
                 dir.display()
             );
         }
     }
     if survivors.are_a_majority() {
-        eprintln!(
+        note!(
             "warning: these nodes are a majority; unless the directories are old copies, start them instead, which loses nothing"
         );
     }

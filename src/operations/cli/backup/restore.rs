@@ -4,14 +4,14 @@ use clap::Args;
 use serde_json::json;
 
 use super::super::exit::Failure;
-use super::super::time::Time;
+use super::super::time::{Time, dates};
+use super::super::typed;
 use super::super::{ConfigArgs, Global, configuration};
 use super::loss::{self, FloorArgs};
 use super::{Steps, TargetArg, inspect};
 use crate::domain::LedgerTime;
 use crate::operations::backup::catalog;
 use crate::operations::backup::target::Target;
-use crate::operations::config::input;
 use crate::operations::restore::NewNode;
 use crate::operations::restore::from_backup::{self, RestorePoint, Source};
 
@@ -29,7 +29,7 @@ pub(in crate::operations::cli) struct RestoreArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "through")]
     until: Option<LedgerTime>,
     /// Keep the history only up to this log index
-    #[arg(long, value_name = "LOG_INDEX")]
+    #[arg(long, value_name = "LOG_INDEX", value_parser = typed::log_index)]
     through: Option<u64>,
     /// Restore the backup alone, without the archived audit records that follow it
     #[arg(long)]
@@ -41,8 +41,9 @@ pub(in crate::operations::cli) struct RestoreArgs {
 
 /// Requires an offset or a zone, because a wrong guess would lose hours of orders.
 fn parse_time(text: &str) -> Result<LedgerTime, String> {
-    let has_clock = input::unquote(text).as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);
-    match Time::parse(text) {
+    let text = dates::standardize(text).unwrap_or_default();
+    let has_clock = text.as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);
+    match Time::parse(&text) {
         Ok(Time::UnixMs(ms)) if has_clock => Ok(LedgerTime(ms.unsigned_abs())),
         _ => Err("must have a date, a time, and an offset or a zone, such as 2024-09-02T14:00:00+07:00".to_owned()),
     }
@@ -67,11 +68,16 @@ mod tests {
 
     #[test]
     fn time_needs_an_offset() {
-        for typed in ["2024-09-02T07:00:00Z", "2024-09-02T14:00:00+07:00", " 2024-09-02 14:00:00 +0700", "2024-09-02t07:00:00z"]
-        {
+        for typed in [
+            "2024-09-02T07:00:00Z",
+            "2024-09-02T14:00:00+07:00",
+            " 2024-09-02 14:00:00 +0700",
+            "2024-09-02t07:00:00z",
+            "2 Sep 2024 14.00 WIB",
+        ] {
             assert_eq!(parse_time(typed), Ok(LedgerTime(1_725_260_400_000)), "{typed}");
         }
-        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB"] {
+        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB", "2 Sep 2024 WIB"] {
             assert!(parse_time(typed).is_err_and(|error| error.contains("offset")), "{typed}");
         }
     }

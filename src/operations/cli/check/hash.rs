@@ -11,7 +11,7 @@ use serde_json::json;
 use super::super::Global;
 use super::super::connection::{self, Call, Servers};
 use super::super::exit::{Code, Failure};
-use super::super::output::{self, Record};
+use super::super::output::{self, Record, note};
 use crate::limits::DIGESTS_LISTED_MAX;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, ListDigestsRequest};
@@ -31,7 +31,7 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     for address in &global.admin {
         let replica = fetch_replica(global, address).await;
         connection::fail_if_denied(replica.as_ref().err())?;
-        asked.push((address, replica.inspect_err(|failure| eprintln!("{address}: {}", failure.message)).ok()));
+        asked.push((address, replica.inspect_err(|failure| note!("{address}: {}", failure.message)).ok()));
     }
     let replicas: Vec<Replica> = asked.iter().filter_map(|(_, replica)| replica.clone()).collect();
     let index = newest_common(&replicas);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::diagnosis;
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::counted;
 use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
 use crate::transport::peers::Cause;
 
@@ -43,7 +44,7 @@ pub(super) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), 
         let next =
             cause.map_or("check that those nodes run; the lines above say why they did not respond", |cause| &cause.next_step);
         // A node that is down matters more than one that is drained or behind.
-        reasons.insert(0, (format!("no response from {silent} of {voters} voters ({ids})"), next.to_owned()));
+        reasons.insert(0, (format!("no response from {silent} of {} ({ids})", counted(voters, "voter")), next.to_owned()));
     }
     let why = reasons.iter().map(|(why, _)| why.as_str()).collect::<Vec<_>>().join(", ");
     let bring_back = reasons.first().map_or("", |(_, next)| next);
@@ -58,7 +59,10 @@ pub(super) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), 
         ),
         (0, 0, _) => return Ok(()),
         (0, _, _) => (
-            format!("{unasked} of {voters} members were not queried, so the cluster's fault tolerance is unknown"),
+            format!(
+                "{unasked} of {voters} members {} not queried, so the cluster's fault tolerance is unknown",
+                if unasked == 1 { "was" } else { "were" }
+            ),
             "pass the admin addresses of all members to --admin",
         ),
         (_, _, 0) => (format!("{why}; one more failure stops the cluster"), bring_back),
@@ -271,7 +275,7 @@ mod tests {
         assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
         assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
         for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
-            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members were not queried"), "{who}");
+            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members was not queried"), "{who}");
         }
     }
 

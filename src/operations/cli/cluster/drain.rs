@@ -13,6 +13,7 @@ use super::status::status_within;
 use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::operations::cli::connection::{self, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::counted;
 use crate::operations::cli::{Global, output};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
@@ -80,7 +81,11 @@ fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Fail
     }
     Err(Failure::new(
         Code::RefusedForSafety,
-        format!("without node {node}, {left} of {voters} voters are known to be healthy, and the quorum is {quorum}"),
+        format!(
+            "without node {node}, {left} of {} {} known to be healthy, and the quorum is {quorum}",
+            counted(voters, "voter"),
+            if left == 1 { "is" } else { "are" }
+        ),
         "find the others with `stampede status` (pass all nodes to --admin), and undrain or restore them first",
     ))
 }

@@ -15,7 +15,7 @@ use tonic::Status;
 use super::Global;
 use super::connection::{self, Call, Servers};
 use super::exit::{Code, Failure};
-use super::output;
+use super::output::{self, note};
 use crate::limits::HEALTH_POLL_INTERVAL;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest};
@@ -64,7 +64,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     let cluster_id = match made {
         Ok(made) => {
             if made.level < made.supported_level {
-                eprintln!("the cluster is at feature level {}, below this node's: see `stampede upgrade status`", made.level);
+                note!("the cluster is at feature level {}, below this node's: see `stampede upgrade status`", made.level);
             }
             made.cluster_id
         }
@@ -76,7 +76,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
         Err(failure) => return Err(failure),
     };
     output::print_record(global.output, vec![("cluster_id", json!(cluster_id))]);
-    eprintln!("keep a copy of the serial key (serials.key_file) away from these machines: without it no stamp can be verified");
+    note!("keep a copy of the serial key (serials.key_file) away from these machines: without it no stamp can be verified");
     Ok(())
 }
 

@@ -14,7 +14,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::ledger::order::short_name;
-use crate::operations::cli::output::{self, Record};
+use crate::operations::cli::output::{self, Record, note};
 use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
@@ -49,10 +49,10 @@ impl ClusterPoll {
     /// Prints why nodes did not respond, and the problems that the others report.
     fn print_problems(&self) {
         for (address, failure) in &self.errors {
-            eprintln!("{address}: {}", failure.message);
+            note!("{address}: {}", failure.message);
         }
         for problem in diagnosis::distinct_problems(&self.statuses) {
-            eprintln!("warning: {}; {}", problem.description, problem.next_step);
+            note!("warning: {}; {}", problem.description, problem.next_step);
         }
     }
 
@@ -83,7 +83,7 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
         }
         look.print_problems();
         if let Err(failure) = prefix_verdict(look.verdict()) {
-            eprintln!("{}", failure.message);
+            note!("{}", failure.message);
         }
         sleep(every).await;
     }

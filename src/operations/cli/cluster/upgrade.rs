@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
-use crate::operations::cli::output::{self, Format, Record};
+use crate::operations::cli::output::{self, Format, Record, note};
 use crate::proto::admin::member_service_client::MemberServiceClient as Client;
 use crate::proto::admin::{FinalizeUpgradeRequest, GetUpgradeStatusRequest, GetUpgradeStatusResponse, MemberLevels};
 
@@ -45,7 +45,7 @@ async fn status(global: &Global) -> Result<(), Failure> {
         ];
         output::print_record(global.output, record);
     }
-    eprintln!("the cluster is at feature level {}; {}", status.level, next_step(&status));
+    note!("the cluster is at feature level {}; {}", status.level, next_step(&status));
     Ok(())
 }
 

@@ -23,8 +23,8 @@ use crate::limits::{DEBUG_METRICS_INTERVAL_MAX, DEBUG_NODE_BYTES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{self, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output;
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, note};
+use crate::operations::cli::typed;
 use crate::proto::admin::CollectDebugFilesRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 
@@ -61,7 +61,7 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
         match files {
             Ok(files) => nodes.push((address.clone(), files)),
             Err(failure) => {
-                eprintln!("{address}: {}", failure.message);
+                note!("{address}: {}", failure.message);
                 silent.push((address.clone(), failure));
             }
         }
@@ -79,7 +79,7 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
     let bytes = bundle.write(&path).map_err(|error| cannot_write(&path, &error))?;
     let not_asked: Vec<&u64> = bundle.members.difference(&bundle.included).collect();
     if !not_asked.is_empty() {
-        eprintln!("members missing from the bundle: {not_asked:?}; pass the admin addresses of all members to --admin");
+        note!("members missing from the bundle: {not_asked:?}; pass the admin addresses of all members to --admin");
     }
     output::print_record(
         global.output,
@@ -212,7 +212,7 @@ fn cannot_write(path: &Path, error: &io::Error) -> Failure {
 }
 
 fn parse_metrics_interval(text: &str) -> Result<Duration, String> {
-    let given = input::duration(text)?;
+    let given = typed::duration(text)?;
     if given <= DEBUG_METRICS_INTERVAL_MAX {
         return Ok(given);
     }

@@ -10,8 +10,8 @@ use crate::limits::LOG_FILTER_DURATION_MAX;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record};
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, Record, counted, note};
+use crate::operations::cli::typed;
 use crate::operations::telemetry::LogFilter;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 use crate::proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
@@ -51,14 +51,14 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
         match level {
             Ok(level) => rows.push(describe(address, &level)),
             Err(failure) => {
-                eprintln!("{address}: {}", failure.message);
+                note!("{address}: {}", failure.message);
                 failures.push(failure);
             }
         }
     }
     output::print_records(global.output, &["admin", "filter", "configured", "back_in"], rows);
     if let Some(first) = failures.pop() {
-        let message = format!("{} of {} nodes: {}", failures.len() + 1, global.admin.len(), first.message);
+        let message = format!("{} of {}: {}", failures.len() + 1, counted(global.admin.len(), "node"), first.message);
         return Err(Failure { message, ..first });
     }
     Ok(())
@@ -97,7 +97,7 @@ fn describe(address: &str, level: &LogLevel) -> Record {
 }
 
 fn parse_for(text: &str) -> Result<Duration, String> {
-    let given = input::duration(text)?;
+    let given = typed::duration(text)?;
     if (Duration::from_secs(1)..=LOG_FILTER_DURATION_MAX).contains(&given) {
         return Ok(given);
     }

@@ -15,7 +15,9 @@ use crate::limits::WATCH_PROGRESS_INTERVAL;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
-use crate::operations::cli::output;
+use crate::operations::cli::output::{self, note};
+use crate::operations::cli::typed;
+use crate::operations::telemetry::escape;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::admin::{LedgerEntry, WatchLedgerRequest, WatchLedgerResponse};
@@ -27,7 +29,7 @@ pub(crate) struct EventsArgs {
     #[arg(long, value_name = "NEXT", default_value = "0")]
     from: Position,
     /// Exit after this many events
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u64>)]
     limit: Option<u64>,
 }
 
@@ -98,7 +100,7 @@ async fn print_until_interrupted(
         match answer {
             Ok(Some(answer)) => {
                 for line in answer.entry.iter().flat_map(|entry| lines(entry, &answer.next_after, from)) {
-                    output::write_line(&line.to_string())?;
+                    output::write_line(&escape(&line.to_string()))?;
                     *left -= 1;
                     if *left == 0 {
                         return Ok(());
@@ -110,7 +112,7 @@ async fn print_until_interrupted(
             }
             Ok(None) => return Ok(()),
             Err(status) => {
-                eprintln!("stream interrupted at log index {}: {}", next.from_index, status.message());
+                note!("stream interrupted at log index {}: {}", next.from_index, status.message());
                 return Ok(());
             }
         }

@@ -11,9 +11,10 @@ use super::payment;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Attempt, Call, Servers};
 use crate::operations::cli::exit::Failure;
-use crate::operations::cli::output::Record;
+use crate::operations::cli::output::{Record, counted, note};
 use crate::operations::cli::pages::{self, Page, Printed, page_size};
 use crate::operations::cli::time::PeriodArgs;
+use crate::operations::cli::typed;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
 use crate::proto::v1::{Order, OrderState, Payment, ReadMark};
@@ -36,7 +37,7 @@ pub(crate) struct PaymentsArgs {
     #[arg(long, ignore_case = true)]
     state: Vec<PaymentStateArg>,
     /// Only payments through this gateway
-    #[arg(long)]
+    #[arg(long, value_parser = typed::gateway)]
     gateway: Option<String>,
     /// Only payments for this order
     #[arg(long, value_name = "ORDER_ID")]
@@ -53,7 +54,7 @@ struct Common {
     #[command(flatten)]
     period: PeriodArgs,
     /// Maximum number of records; unlimited by default
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u32>)]
     limit: Option<u32>,
 }
 
@@ -107,7 +108,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &columns, args.common.limit, page).await?;
-    list.print_summary("orders", printed.as_ref());
+    list.print_summary("order", printed.as_ref());
     Ok(())
 }
 
@@ -142,7 +143,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
-    list.print_summary("payments", printed.as_ref());
+    list.print_summary("payment", printed.as_ref());
     Ok(())
 }
 
@@ -191,7 +192,7 @@ impl List {
     fn print_summary(&self, what: &str, printed: Option<&Printed>) {
         let (Some(printed), Some(mark)) = (printed, self.mark) else { return };
         let more = if printed.has_more { "; there are more" } else { "" };
-        eprintln!("{} {what} as of log index {}{more}", printed.records, mark.read_index);
+        note!("{} as of log index {}{more}", counted(printed.records, what), mark.read_index);
     }
 }
 

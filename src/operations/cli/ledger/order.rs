@@ -3,8 +3,6 @@
 //! Ids are generated and printed before the first attempt, so the user can look up the outcome
 //! whatever happens to the connection.
 
-use std::io::IsTerminal as _;
-
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -13,7 +11,8 @@ use super::{list, void};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record, rupiah};
+use crate::operations::cli::output::{self, Record, note, rupiah};
+use crate::operations::cli::typed;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{
     CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome, PlaceOrderRequest,
@@ -50,10 +49,10 @@ pub(crate) enum OrderCommand {
 #[derive(Debug, Args)]
 pub(crate) struct PlaceArgs {
     /// Series code, such as CPN: see `stampede series list`
-    #[arg(long)]
+    #[arg(long, value_parser = typed::series)]
     series: String,
     /// Number of stamps
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = 1, value_parser = typed::count::<u32>)]
     quantity: u32,
     /// Opaque id of the buyer, never a person's name or number
     #[arg(long, default_value = "cli")]
@@ -72,15 +71,15 @@ pub(crate) struct PayArgs {
     /// Order id, as printed by `order place`
     order_id: Uuid,
     /// Amount received, in whole rupiah; defaults to the order's price
-    #[arg(long, value_name = "RUPIAH")]
+    #[arg(long, value_name = "RUPIAH", value_parser = typed::rupiah)]
     amount_idr: Option<i64>,
     /// The part of --amount-idr that the buyer paid on top of the price
-    #[arg(long, value_name = "RUPIAH", requires = "amount_idr")]
+    #[arg(long, value_name = "RUPIAH", requires = "amount_idr", value_parser = typed::rupiah)]
     fee_idr: Option<i64>,
     /// Gateway that took the money, such as midtrans, or `manual` if there was none. Required: the
     /// gateway may still report the payment, and under a different name it would count as a second
     /// payment and become a refund due
-    #[arg(long)]
+    #[arg(long, value_parser = typed::gateway)]
     gateway: Option<String>,
     /// The payment's id in the gateway's notifications, as in the `payment` field of the
     /// `webhook_notice` log line. The same id means the same payment. For Midtrans it is the
@@ -118,7 +117,7 @@ pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Fa
 
 async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
     let order_id = args.order_id.unwrap_or_else(Uuid::now_v7).to_string();
-    eprintln!("placing order {order_id}");
+    note!("placing order {order_id}");
     let again = format!(
         "stampede order place --order-id {order_id} --series {} --quantity {} --account {}",
         args.series, args.quantity, args.account
@@ -160,11 +159,10 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
         }
     };
     let fee_idr = args.fee_idr.unwrap_or(0);
-    // A script that was started at a terminal may hide the question.
-    if !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && std::io::stderr().is_terminal() {
+    if !args.yes && output::is_interactive() {
         confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
     }
-    eprintln!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
+    note!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
     let fee = args.fee_idr.map(|idr| format!(" --fee-idr {idr}")).unwrap_or_default();
     let again = format!(
         "stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}",
@@ -185,7 +183,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
         .await?;
     let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
     if outcome != PaymentOutcome::Applied {
-        eprintln!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
+        note!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
     }
     let mut record = vec![
         ("order_id", json!(args.order_id.to_string())),
@@ -208,11 +206,11 @@ async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amo
         Err(failure) => return Err(failure),
     };
     let Some(why) = why else { return Ok(()) };
-    let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it? [y/N]", rupiah(amount_idr));
-    match output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check the order id and --amount-idr")),
+    let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it?", rupiah(amount_idr));
+    if output::agrees(&question) {
+        return Ok(());
     }
+    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check the order id and --amount-idr"))
 }
 
 fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> Option<String> {

@@ -9,8 +9,9 @@ use super::list::each_payment;
 use super::payment::withdrawn_idr;
 use crate::operations::cli::Global;
 use crate::operations::cli::exit::Failure;
-use crate::operations::cli::output::{self, Record, rupiah};
+use crate::operations::cli::output::{self, Record, counted, note, rupiah};
 use crate::operations::cli::time::PeriodArgs;
+use crate::operations::cli::typed;
 use crate::proto::admin::ListPaymentsRequest;
 use crate::proto::v1::Payment;
 
@@ -30,7 +31,7 @@ const COLUMNS: [&str; 10] = [
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Only payments through this gateway
-    #[arg(long)]
+    #[arg(long, value_parser = typed::gateway)]
     gateway: Option<String>,
     #[command(flatten)]
     period: PeriodArgs,
@@ -82,9 +83,9 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
     let records = rows.iter().map(|((day, gateway), sums)| sums.describe(day.to_string(), gateway)).collect();
     output::print_records(global.output, &COLUMNS, records);
     let [received, due, refunded, reversed] = [total.received, total.refund_due, total.refunded, total.reversed].map(rupiah);
-    eprintln!(
-        "{} payments as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
-        total.payments
+    note!(
+        "{} as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
+        counted(total.payments, "payment")
     );
     Ok(())
 }

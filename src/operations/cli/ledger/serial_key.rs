@@ -7,7 +7,7 @@ use super::order::describe_receipt;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record};
+use crate::operations::cli::output::{self, Record, note};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest};
 use crate::transport::wire::validate;
@@ -40,7 +40,7 @@ async fn status(global: &Global) -> Result<(), Failure> {
     let status = servers.call(&call, async |to| Client::new(to.channel()).get_serial_keys(to.request(message)).await).await?;
     output::print_records(global.output, &COLUMNS, rows(&status));
     for member in status.members.iter().filter(|member| !member.problem.is_empty()) {
-        eprintln!("warning: the serial keys of node {} are not known: {}", member.node_id, member.problem);
+        note!("warning: the serial keys of node {} are not known: {}", member.node_id, member.problem);
     }
     Ok(())
 }
@@ -77,6 +77,6 @@ async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
     let mut record = vec![("from_key_check", json!(rotation.from_key_check)), ("to_key_check", json!(rotation.to_key_check))];
     record.extend(describe_receipt(rotated.receipt));
     output::print_record(global.output, record);
-    eprintln!("new series use this key; keep every earlier key on all nodes, and a copy of each away from them");
+    note!("new series use this key; keep every earlier key on all nodes, and a copy of each away from them");
     Ok(())
 }

@@ -7,10 +7,12 @@ use serde_json::json;
 
 use super::order::describe_receipt;
 use crate::domain::FeatureLevel;
+use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output;
+use crate::operations::cli::typed;
 use crate::operations::config::input;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::member_service_client::MemberServiceClient;
@@ -27,23 +29,49 @@ pub(crate) enum SeriesCommand {
 #[derive(Debug, Args)]
 pub(crate) struct OpenArgs {
     /// Series code: three characters of 0-9 and A-Z, without I, L, O and U
+    #[arg(value_parser = parse_new_code)]
     code: String,
     /// Number of stamps
-    #[arg(long)]
+    #[arg(long, value_parser = typed::count::<u64>)]
     capacity: u64,
     /// First serial number
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, default_value_t = 0, value_parser = typed::count::<u64>)]
     first_number: u64,
     /// Price of one stamp, in whole rupiah
-    #[arg(long, value_name = "RUPIAH", default_value_t = 10_000)]
+    #[arg(long, value_name = "RUPIAH", default_value_t = STATUTORY_FACE_VALUE_IDR, value_parser = typed::rupiah)]
     face_value: i64,
     /// Time that an order has to be paid before it expires
-    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = input::duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = typed::duration)]
     payment_window: Duration,
     /// First number to issue. A restored cluster requires it: give a number above all that the lost
     /// history issued under this code, or the first number if the code is new
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", value_parser = typed::count::<u64>)]
     floor: Option<u64>,
+    /// Do not ask before opening a series with an unusual face value or a very short payment window
+    #[arg(long)]
+    yes: bool,
+}
+
+const STATUTORY_FACE_VALUE_IDR: i64 = 10_000;
+
+/// Does not read O as 0: a code is permanent, so the node's refusal is better than a guess.
+fn parse_new_code(text: &str) -> Result<String, &'static str> {
+    Ok(input::unquote(text).to_ascii_uppercase())
+}
+
+/// Asks at a terminal, because a series can be neither changed nor closed.
+fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
+    let is_usual = args.face_value == STATUTORY_FACE_VALUE_IDR && args.payment_window >= PAYMENT_WINDOW_USUAL_MIN;
+    let question = format!(
+        "A stamp of series {} would cost {}, and have to be paid within {}. This cannot be changed. Open it?",
+        args.code,
+        output::rupiah(args.face_value),
+        output::duration(u64::try_from(args.payment_window.as_millis()).unwrap_or(u64::MAX))
+    );
+    if is_usual || args.yes || !output::is_interactive() || output::agrees(&question) {
+        return Ok(());
+    }
+    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check --face-value and --payment-window"))
 }
 
 pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
@@ -54,6 +82,7 @@ pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), F
 }
 
 async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
+    confirm_unusual_terms(&args)?;
     let again = format!(
         "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window {}{}",
         args.code,

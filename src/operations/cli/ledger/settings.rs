@@ -10,8 +10,8 @@ use super::order::describe_receipt;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
-use crate::operations::cli::output;
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, Format};
+use crate::operations::cli::typed;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetPolicyRequest, Policy, SetPolicyRequest};
 
@@ -29,10 +29,10 @@ pub(crate) enum SettingsCommand {
 #[group(required = true, multiple = true)]
 pub(crate) struct SetArgs {
     /// Percentage of the payment that a void refunds
-    #[arg(long, value_name = "PERCENT")]
+    #[arg(long, value_name = "PERCENT", value_parser = typed::percent)]
     void_refund_percent: Option<u32>,
     /// Time after issue during which an order can be voided, such as 3days
-    #[arg(long, value_name = "DURATION", value_parser = input::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = typed::duration)]
     void_window: Option<Duration>,
     /// Policy version to create; defaults to the next one. To retry safely, pass the same version
     /// and terms
@@ -47,7 +47,7 @@ pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
             vec![
                 ("policy_version", json!(policy.version)),
                 ("void_refund_percent", json!(policy.void_refund_percent)),
-                ("void_window", json!(window(policy.void_window_ms))),
+                ("void_window", json!(describe_window(global, policy.void_window_ms))),
                 ("set_at_ms", json!(policy.set.map(|_| policy.set_at_ms))),
             ]
         }
@@ -85,10 +85,14 @@ async fn set(global: &Global, args: SetArgs) -> Result<output::Record, Failure> 
     let mut record = vec![
         ("policy_version", json!(message.version)),
         ("void_refund_percent", json!(message.void_refund_percent)),
-        ("void_window", json!(window(message.void_window_ms))),
+        ("void_window", json!(describe_window(global, message.void_window_ms))),
     ];
     record.extend(describe_receipt(set.receipt));
     Ok(record)
+}
+
+fn describe_window(global: &Global, ms: i64) -> String {
+    if global.output == Format::Table { output::duration(ms.unsigned_abs()) } else { window(ms) }
 }
 
 fn window(ms: i64) -> String {

@@ -11,7 +11,7 @@ use super::order::{describe_receipt, short_name};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record};
+use crate::operations::cli::output::{self, Format, Record};
 use crate::operations::config::input;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{SerialStatus, StampDocumentRequest, VerifySerialRequest, VerifySerialResponse};
@@ -26,25 +26,36 @@ pub(crate) enum StampCommand {
         order_id: Uuid,
         #[command(flatten)]
         document: Document,
+        /// Do not ask before using up a stamp on an empty document
+        #[arg(long)]
+        yes: bool,
     },
     /// Show a stamp's order, and when it was issued, stamped or voided
     ///
     /// Exits with 7 if the stamp was never issued.
     Get {
-        /// Printed code of the stamp: 22 characters
-        code: String,
+        #[command(flatten)]
+        code: TypedCode,
     },
     /// Verify that a code is genuine and valid and, given a document, that the stamp is on it
     ///
-    /// Distinguishes forged, unknown, issued, stamped and voided codes, and those in the gap of a
-    /// restore. Exits with 12 unless the stamp is issued or stamped or, given a document, unless it
-    /// is on that document.
+    /// Distinguishes mistyped, forged, unknown, issued, stamped and voided codes, and those in the
+    /// gap of a restore. Exits with 12 unless the stamp is issued or stamped or, given a document,
+    /// unless it is on that document.
     Verify {
-        /// Printed code of the stamp: 22 characters
-        code: String,
+        #[command(flatten)]
+        code: TypedCode,
         #[command(flatten)]
         document: Document,
     },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TypedCode {
+    /// Printed code of the stamp: 22 characters, in any letter case, with or without spaces and
+    /// dashes
+    #[arg(required = true)]
+    code: Vec<String>,
 }
 
 /// Document to stamp or verify. Only its digest leaves this machine.
@@ -91,17 +102,34 @@ fn digest_of(path: &Path) -> Result<Sha256Digest, Failure> {
 
 pub(crate) async fn run(global: &Global, command: StampCommand) -> Result<(), Failure> {
     match command {
-        StampCommand::Apply { order_id, document } => {
+        StampCommand::Apply { order_id, document, yes } => {
             let digest = document.digest()?.expect("clap requires --file or --sha256");
+            if is_empty(digest) && !yes {
+                confirm_empty()?;
+            }
             apply(global, order_id, digest).await
         }
-        StampCommand::Get { code } => get(global, code).await,
-        StampCommand::Verify { code, document } => verify(global, code, document.digest()?).await,
+        StampCommand::Get { code } => get(global, code.code.join(" ")).await,
+        StampCommand::Verify { code, document } => verify(global, code.code.join(" "), document.digest()?).await,
     }
 }
 
+/// Whether the digest is that of a failed download, an unset variable or a blank text file.
+fn is_empty(document: Sha256Digest) -> bool {
+    ["", "\n", "\r\n", "\u{feff}", "\u{feff}\r\n"].iter().any(|blank| document == <[u8; 32]>::from(Sha256::digest(blank)))
+}
+
+fn confirm_empty() -> Result<(), Failure> {
+    if output::is_interactive() && output::agrees("The document is empty, and a used stamp cannot be taken back. Stamp it?") {
+        return Ok(());
+    }
+    let next = "check that the file was saved or downloaded completely, or add --yes to stamp it anyway";
+    Err(Failure::new(Code::RefusedForSafety, "the document is empty: no stamp was used", next))
+}
+
 async fn apply(global: &Global, order_id: Uuid, document: Sha256Digest) -> Result<(), Failure> {
-    let again = format!("stampede stamp apply {order_id} --sha256 {}", hex::encode(document));
+    let yes = if is_empty(document) { " --yes" } else { "" };
+    let again = format!("stampede stamp apply {order_id} --sha256 {}{yes}", hex::encode(document));
     // The command is idempotent, so repeating it is also the way to check the outcome.
     let call = Call::write("stamping the document", again.clone(), again);
     let message = StampDocumentRequest { order_id: order_id.to_string(), document_sha256: document.to_vec() };
@@ -129,18 +157,27 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
         SerialStatus::Unknown => Some(("the code is genuine, but its stamp is not issued", CHECK_THE_CODE)),
         SerialStatus::Gap => Some(IN_GAP),
         SerialStatus::Test => Some(TEST_STAMP),
+        SerialStatus::Forged if answer.mistyped => Some(MISTYPED),
         SerialStatus::Forged | SerialStatus::Unspecified => Some((NEVER_ISSUED, CHECK_THE_CODE)),
     };
     if let Some((message, next)) = missing {
         return Err(Failure::new(Code::NotFound, message, next));
     }
-    let mut record = vec![("code", json!(code)), ("series", json!(answer.series_code)), ("number", json!(answer.number))];
+    let mut record = vec![
+        ("code", json!(spelling(&answer, &code))),
+        ("series", json!(answer.series_code)),
+        ("number", json!(answer.number)),
+    ];
     record.extend(describe(answer));
     output::print_record(global.output, record);
     Ok(())
 }
 
-const NEVER_ISSUED: &str = "this system never issued the code";
+const MISTYPED: (&str, &str) = (
+    "the code is mistyped: it must have 22 letters and digits, and its last one must match the others",
+    "compare it with the printed code, and type it again",
+);
+const NEVER_ISSUED: &str = "the code is forged: this system never issued it";
 const IN_GAP: (&str, &str) = (
     "the code is genuine, but its record was lost when the cluster was restored",
     "compare the buyer's receipt with the gateway's statement; this number is never issued again",
@@ -153,6 +190,11 @@ async fn look_up(global: &Global, code: &str, document: Option<Sha256Digest>) ->
     let message = VerifySerialRequest { code: code.to_owned(), document_sha256, ..VerifySerialRequest::default() };
     let call = Call::read("looking up the code");
     global.servers().call(&call, async |to| Client::new(to.channel()).verify_serial(to.request(message.clone())).await).await
+}
+
+/// Returns the printed spelling of a genuine code, and any other as it was typed.
+fn spelling<'a>(answer: &'a VerifySerialResponse, typed: &'a str) -> &'a str {
+    if answer.code.is_empty() { typed } else { &answer.code }
 }
 
 fn describe(answer: VerifySerialResponse) -> Record {
@@ -168,9 +210,15 @@ fn describe(answer: VerifySerialResponse) -> Record {
 
 async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -> Result<(), Failure> {
     let answer = look_up(global, &code, document).await?;
-    let (status, document_matches) = (answer.status(), answer.document_matches);
-    let mut record = vec![("code", json!(code))];
+    let (status, document_matches, mistyped) = (answer.status(), answer.document_matches, answer.mistyped);
+    let mut record = vec![("code", json!(spelling(&answer, &code)))];
     record.extend(describe(answer));
+    // Scripts match on the status `forged`, but a person would take it for an accusation.
+    if global.output != Format::Table {
+        record.push(("mistyped", json!(mistyped)));
+    } else if mistyped {
+        record.iter_mut().filter(|(name, _)| *name == "status").for_each(|(_, status)| *status = json!("mistyped"));
+    }
     if document.is_some() {
         record.push(("document_matches", json!(document_matches)));
     }
@@ -191,6 +239,7 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
         (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE),
         (SerialStatus::Gap, _) => IN_GAP,
         (SerialStatus::Test, _) => TEST_STAMP,
+        _ if mistyped => MISTYPED,
         _ => (NEVER_ISSUED, CHECK_THE_CODE),
     };
     Err(Failure::new(Code::VerificationFailed, message, next))

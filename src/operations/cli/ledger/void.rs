@@ -52,7 +52,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
             let refused = errors::Failure::refused(refusal, None).status();
             connection::refusal(&call, &refused)
         })?;
-        eprintln!("{loss}");
+        output::note_lines(&loss.to_string());
         if args.dry_run {
             return Ok(loss.record());
         }
@@ -212,9 +212,9 @@ mod tests {
         let told =
             VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
-            "paid with Rp10,001 (midtrans/p-1)",
-            "Rp7,501 (75 %)",
-            " Rp2,500\n",
+            "paid with Rp10 001 (midtrans/p-1)",
+            "Rp7 501 (75 %)",
+            " Rp2 500\n",
             "7 to 9 of series CPN",
             "2024-09-02T08:00:00Z",
         ] {

@@ -2,9 +2,13 @@
 //! goes to standard output, and messages to standard error.
 //!
 //! A key that ends in `_at_ms` is a timestamp: Unix milliseconds in JSON and YAML, a date in a
-//! table.
+//! table. A table shows any other `_ms` as a duration with units.
+//!
+//! Values and messages may quote a webhook, a file or a server, so their control characters are
+//! escaped. Only CSV and YAML, which have their own quoting, keep them.
 
 mod spreadsheet;
+mod words;
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::sync::OnceLock;
@@ -15,9 +19,19 @@ use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
 
 pub(super) use self::spreadsheet::csv;
+pub(super) use self::words::{counted, duration, rupiah};
 use super::exit::{Code, Failure};
+use super::typed;
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
-use crate::operations::config::input;
+use crate::operations::telemetry::{escape, escape_lines};
+
+/// Formats one line of a message, and prints it on standard error.
+macro_rules! note {
+    ($($format:tt)*) => {
+        $crate::operations::cli::output::note_line(&format!($($format)*))
+    };
+}
+pub(super) use note;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Format {
@@ -63,7 +77,7 @@ pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Recor
     let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
     let text = match format {
         Format::Table => format!("{clear}{}\n", table(columns, &records)),
-        Format::Json => format!("{}\n", array(records)),
+        Format::Json => format!("{}\n", escape(&array(records).to_string())),
         Format::Csv => csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records),
         Format::Yaml => format!("---\n{}", yaml(&array(records))),
     };
@@ -72,7 +86,7 @@ pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Recor
 
 /// Parses a refresh interval.
 pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
-    let every = input::duration(text)?;
+    let every = typed::duration(text)?;
     if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
         return Ok(every);
     }
@@ -108,15 +122,23 @@ fn object(record: Record) -> Value {
 const TIMESTAMP_SUFFIX: &str = "_at_ms";
 
 pub(super) fn header(name: &str) -> &str {
-    name.strip_suffix("_ms").filter(|_| name.ends_with(TIMESTAMP_SUFFIX)).unwrap_or(name)
+    name.strip_suffix("_ms").unwrap_or(name)
 }
 
 fn cell(name: &str, value: &Value) -> String {
+    match value.as_u64() {
+        Some(ms) if name.ends_with("_ms") && !name.ends_with(TIMESTAMP_SUFFIX) => duration(ms),
+        _ => escape(&text(name, value)).into_owned(),
+    }
+}
+
+/// Formats a value as tables and CSV have it in common.
+fn text(name: &str, value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
         Value::Number(ms) if name.ends_with(TIMESTAMP_SUFFIX) => ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string()),
         Value::String(text) => text.clone(),
-        Value::Array(values) => values.iter().map(|value| cell(name, value)).collect::<Vec<_>>().join(" "),
+        Value::Array(values) => values.iter().map(|value| text(name, value)).collect::<Vec<_>>().join(" "),
         other => other.to_string(),
     }
 }
@@ -131,7 +153,7 @@ pub(super) fn date(unix_ms: u64) -> Option<String> {
 fn print_value(format: Format, value: &Value) {
     match format {
         Format::Yaml => print(&yaml(value)),
-        Format::Table | Format::Json | Format::Csv => print_line(&format!("{value:#}")),
+        Format::Table | Format::Json | Format::Csv => print_line(&escape_lines(&format!("{value:#}"))),
     }
 }
 
@@ -176,20 +198,42 @@ pub(super) fn check_written() -> Result<(), Failure> {
     Err(Failure::new(Code::Failed, message, "send the output to a disk with free space; the command itself took effect"))
 }
 
+/// Prints one line on standard error.
+pub(super) fn note_line(line: &str) {
+    note_lines(&escape(line));
+}
+
+/// Prints a message whose line breaks are this program's own on standard error.
+pub(super) fn note_lines(lines: &str) {
+    // The write may fail if the log volume is full. The caller still gets the exit code.
+    let _unwritten = writeln!(io::stderr(), "{}", escape_lines(lines));
+}
+
+pub(super) fn note_failure(Failure { code, message, next }: Failure) {
+    // An invalid configuration has a line for each problem.
+    let message = if code == Code::Configuration { message } else { escape(&message).into_owned() };
+    note_lines(&Failure::new(code, message, escape(&next)).to_string());
+}
+
+/// Whether a person is there to answer. A script that was started at a terminal may hide a question.
+pub(super) fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a question that a person answers with yes or no. Without a terminal, the answer is no.
+pub(super) fn agrees(question: &str) -> bool {
+    prompt(&format!("{question} [y/N]")).is_some_and(|reply| ["y", "yes"].contains(&reply.to_ascii_lowercase().as_str()))
+}
+
 /// Prompts on the terminal and returns the reply, or `None` if there is no terminal.
 pub(super) fn prompt(question: &str) -> Option<String> {
     io::stdin().is_terminal().then(|| {
-        eprintln!("{question}");
+        note_line(question);
         let mut line = String::new();
         // A read error counts as an empty reply.
         let _ = io::stdin().lock().read_line(&mut line);
         line.trim().to_owned()
     })
-}
-
-/// Formats an amount for people, as in Rp1,234,567.
-pub(super) fn rupiah(idr: i64) -> String {
-    format!("Rp{}", indicatif::HumanCount(u64::try_from(idr).unwrap_or(0)))
 }
 
 #[cfg(test)]
@@ -216,7 +260,14 @@ mod tests {
     }
 
     #[test]
-    fn table_shows_timestamps_as_dates() {
+    fn table_shows_control_characters_as_text() {
+        let record = vec![("message", json!("a\x1b[2J\nb")), ("ids", json!(["\u{202e}c", "d\r"]))];
+        let shown = table(&["message", "ids"], &[record]);
+        assert_eq!(shown.lines().skip(1).map(str::trim).collect::<Vec<_>>(), [r"a\u001b[2J\nb  \u202ec d\r"]);
+    }
+
+    #[test]
+    fn table_shows_timestamps_as_dates_and_durations_with_units() {
         assert_eq!(
             (header("due_at_ms"), cell("due_at_ms", &json!(1_725_260_400_999_u64))),
             ("due_at", "2024-09-02T07:00:00Z".to_owned())
@@ -224,7 +275,7 @@ mod tests {
         assert_eq!(cell("voided_at_ms", &json!(null)), "-");
         assert_eq!(
             (header("payment_window_ms"), cell("payment_window_ms", &json!(60_000))),
-            ("payment_window_ms", "60000".to_owned())
+            ("payment_window", "1m".to_owned())
         );
         let (last, behind) = (253_402_300_799_999_u64, 253_402_300_800_000_u64);
         assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Record, cell, header};
+use super::{Record, TIMESTAMP_SUFFIX, text};
 
 /// Renders records as rows. With `columns`, a header comes first: the names in the first record, or
 /// else these.
@@ -20,11 +20,16 @@ pub(in crate::operations::cli) fn csv(columns: Option<&[&str]>, records: &[Recor
     String::from_utf8(writer.into_inner().expect("a vector needs no flush")).expect("every field is text")
 }
 
+/// A timestamp becomes a date, so its column loses the unit.
+fn header(name: &str) -> &str {
+    if name.ends_with(TIMESTAMP_SUFFIX) { super::header(name) } else { name }
+}
+
 fn field(name: &str, value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        Value::Number(_) | Value::Bool(_) => cell(name, value),
-        _ => as_text(&cell(name, value)),
+        Value::Number(_) | Value::Bool(_) => text(name, value),
+        _ => as_text(&text(name, value)),
     }
 }
 
@@ -67,5 +72,6 @@ mod tests {
             assert_eq!(row(value), format!("{shown},2024-09-02T07:00:00Z\n"));
         }
         assert_eq!(csv(Some(&["payment", "due_at_ms"]), &[]), "payment,due_at\n");
+        assert_eq!(csv(Some(&[]), &[vec![("payment_window_ms", json!(60_000))]]), "payment_window_ms\n60000\n");
     }
 }

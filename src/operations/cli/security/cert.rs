@@ -11,8 +11,8 @@ use super::{exists, parse_host, parse_name, parse_role};
 use crate::clock;
 use crate::domain::{Caller, Credential, Role};
 use crate::limits::CERTIFICATE_LIFETIME_MAX;
-use crate::operations::cli::output::{self, Format, Record};
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, Format, Record, note};
+use crate::operations::cli::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
 use crate::transport::security::{Certificate, Holder, trusts};
@@ -82,7 +82,7 @@ pub(in crate::operations::cli) struct IssueArgs {
 
 fn parse_lifetime(text: &str) -> Result<Duration, String> {
     let within = |lifetime: &Duration| (Duration::from_secs(1)..=CERTIFICATE_LIFETIME_MAX).contains(lifetime);
-    Some(input::duration(text)?).filter(within).ok_or_else(|| "must be 1 second to 100 years".to_owned())
+    Some(typed::duration(text)?).filter(within).ok_or_else(|| "must be 1 second to 100 years".to_owned())
 }
 
 pub(in crate::operations::cli) fn run(format: Format, command: &CertCommand) -> Result<(), Failure> {
@@ -174,7 +174,7 @@ fn check_folder(folder: &Path) -> Result<(), String> {
             trusts(&authorities?, &chain?).map_err(|problem| tls_dir::within(folder, &problem))
         }
         None => {
-            eprintln!("warning: {}", tls_dir::within(folder, "tls.crt names no node or role: it only suits gateways.tls_dir"));
+            note!("warning: {}", tls_dir::within(folder, "tls.crt names no node or role: it only suits gateways.tls_dir"));
             Ok(())
         }
     }

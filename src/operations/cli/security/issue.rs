@@ -11,6 +11,7 @@ use rcgen::{
 use super::{PRIVATE, PUBLIC, exists, write_file};
 use crate::clock;
 use crate::limits::CERTIFICATE_BACKDATE;
+use crate::operations::cli::output::note;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
 use crate::transport::security::{Certificate, Holder, Identity};
@@ -113,6 +114,6 @@ fn keep_for_revocation(folder: &Path) -> Result<(), Failure> {
         tls_dir::read_pem(&folder.join(CERTIFICATE)).map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;
     let copy = folder.join(format!("previous-{}.crt", &blake3::hash(previous.as_bytes()).to_hex()[..8]));
     write_file(&copy, &previous, PUBLIC, true)?;
-    eprintln!("the previous certificate stays valid; to end that, run: stampede key revoke --certificate {}", copy.display());
+    note!("the previous certificate stays valid; to end that, run: stampede key revoke --certificate {}", copy.display());
     Ok(())
 }

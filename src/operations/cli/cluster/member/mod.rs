@@ -16,8 +16,8 @@ use tonic::{Request, Response, Status};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Attempt, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record};
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, Record, note};
+use crate::operations::cli::typed;
 use crate::proto::admin::member_service_client::MemberServiceClient;
 use crate::proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, MemberPlan, PromoteMemberRequest,
@@ -54,7 +54,7 @@ pub(crate) enum MemberCommand {
 #[derive(Debug, Args)]
 pub(crate) struct AddArgs {
     /// How long the token is valid
-    #[arg(long, default_value = "1h", value_parser = input::duration)]
+    #[arg(long, default_value = "1h", value_parser = typed::duration)]
     valid_for: Duration,
 }
 
@@ -110,17 +110,15 @@ async fn show(global: &Global) -> Result<(), Failure> {
     let members = list(&global.admins()).await?;
     let rows = members.members.iter().map(|member| describe(member, &members)).collect();
     output::print_records(global.output, &["node", "role", "reachable", "lag", "matched", "peer", "client"], rows);
-    eprintln!("{}", plan::describe_quorum(members.quorum.as_ref()));
+    note!("{}", plan::describe_quorum(members.quorum.as_ref()));
     if members.joint {
-        eprintln!(
-            "a change of voters is in progress or was left unfinished: repeat the command that started it to complete it"
-        );
+        note!("a change of voters is in progress or was left unfinished: repeat the command that started it to complete it");
     }
     for token in members.tokens.iter().filter(|token| token.node_id == 0) {
         let expires = u64::try_from(token.expires_at_ms).unwrap_or(0);
         let expires = std::time::UNIX_EPOCH + Duration::from_millis(expires);
         let (id, until) = (hex::encode(&token.token_id), humantime::format_rfc3339_seconds(expires));
-        eprintln!("token {id} is unused and valid until {until}");
+        note!("token {id} is unused and valid until {until}");
     }
     Ok(())
 }
@@ -145,9 +143,9 @@ fn describe(member: &Member, all: &ListMembersResponse) -> Record {
 async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
     let (text, expires_at_ms) = create_token(&global.admins(), args.valid_for).await?;
     output::print_record(global.output, vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))]);
-    eprintln!(
+    output::note_lines(
         "start the new node with an empty data directory and no node.id in its configuration:\n  stampede node --config FILE \
-         --join TOKEN\nwatch it catch up with `stampede member list`, then make it a voter with `stampede member promote ID`"
+         --join TOKEN\nwatch it catch up with `stampede member list`, then make it a voter with `stampede member promote ID`",
     );
     Ok(())
 }
@@ -202,7 +200,7 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
         print(global, node_id, planned, args.confirmation.dry_run);
         return Ok(());
     }
-    eprintln!("{}", plan::describe_change(&format!("permanently removing node {node_id}"), planned.as_ref()));
+    output::note_lines(&plan::describe_change(&format!("permanently removing node {node_id}"), planned.as_ref()));
     args.confirmation.require(&list(&servers).await?.cluster_name)?;
     print(global, node_id, send(false).await?.plan, false);
     Ok(())

@@ -62,10 +62,19 @@ impl FromStr for NodeOrAddress {
 }
 
 pub(super) fn describe_quorum(of: Option<&Quorum>) -> String {
+    quorum_text(of, |voters| output::counted(voters, "voter"))
+}
+
+/// A value of the JSON output, which scripts may match on: its plural is fixed.
+fn quorum_value(of: Option<&Quorum>) -> String {
+    quorum_text(of, |voters| format!("{voters} voters"))
+}
+
+fn quorum_text(of: Option<&Quorum>, voters: fn(usize) -> String) -> String {
     let Some(of) = of else { return "unknown".to_owned() };
-    let (voters, heard) = (of.voter_ids.len(), of.heard_ids.len());
+    let (voters, heard) = (voters(of.voter_ids.len()), of.heard_ids.len());
     let more = heard.saturating_sub(of.size as usize);
-    format!("{voters} voters, quorum {}, {heard} reachable: {more} more may be lost", of.size)
+    format!("{voters}, quorum {}, {heard} reachable: {more} more may be lost", of.size)
 }
 
 pub(super) fn describe_change(change: &str, plan: Option<&MemberPlan>) -> String {
@@ -88,8 +97,8 @@ pub(super) fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> 
         ("outcome", json!(outcome)),
         ("voters_before", ids(before)),
         ("voters_after", ids(after)),
-        ("quorum_before", json!(describe_quorum(before))),
-        ("quorum_after", json!(describe_quorum(after))),
+        ("quorum_before", json!(quorum_value(before))),
+        ("quorum_after", json!(quorum_value(after))),
     ]
 }
 

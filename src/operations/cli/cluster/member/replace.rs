@@ -15,8 +15,8 @@ use crate::limits::{self, MEMBER_POLL_INTERVAL};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output;
-use crate::operations::config::input;
+use crate::operations::cli::output::{self, note};
+use crate::operations::cli::typed;
 use crate::proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
 
 #[derive(Debug, Args)]
@@ -28,7 +28,7 @@ pub(in crate::operations::cli) struct ReplaceArgs {
     #[arg(long, value_name = "ID|HOST:PORT")]
     with: NodeOrAddress,
     /// How long to wait for the new node to join and catch up
-    #[arg(long, default_value = "1h", value_parser = input::duration)]
+    #[arg(long, default_value = "1h", value_parser = typed::duration)]
     wait: Duration,
     #[command(flatten)]
     confirmation: Confirmation,
@@ -45,7 +45,7 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     if args.confirmation.dry_run {
         return print_dry_run(global, &servers, args, &members, found).await;
     }
-    eprintln!(
+    note!(
         "replacing node {} with {}: {}",
         args.old,
         describe_target(&args.with),
@@ -56,12 +56,12 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
         Some(new) => new.node_id,
         None => wait_for_join(&servers, args, deadline).await?,
     };
-    eprintln!("step 2 of 3: node {new} is a member; waiting until it has caught up");
+    note!("step 2 of 3: node {new} is a member; waiting until it has caught up");
     wait_for_catch_up(&servers, args, new, deadline).await?;
-    eprintln!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
+    note!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
     let made = swap(&servers, args.old, new, false).await?;
     output::print_record(global.output, plan::record(new, made.as_ref(), false));
-    eprintln!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
+    note!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
     Ok(())
 }
 
@@ -96,10 +96,10 @@ async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant)
     let (least, most) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
     let (token, _) = create_token(servers, valid_for).await?;
-    eprintln!(
+    output::note_lines(&format!(
         "step 1 of 3: start the new node with an empty data directory and no node.id in its configuration:\n  stampede node \
          --config FILE --join {token}"
-    );
+    ));
     loop {
         if let Some(new) = new_member(&list(servers).await?, args) {
             return Ok(new.node_id);
@@ -121,7 +121,12 @@ async fn wait_for_catch_up(servers: &Servers, args: &ReplaceArgs, new: u64, dead
             return Ok(());
         }
         let lacks = || match member.heard {
-            true => format!("node {new} is still {} log entries behind after {}", member.lag_entries, wait_limit(args)),
+            true => format!(
+                "node {new} is still {} log {} behind after {}",
+                member.lag_entries,
+                if member.lag_entries == 1 { "entry" } else { "entries" },
+                wait_limit(args)
+            ),
             false => format!("node {new} did not respond to the leader within {}", wait_limit(args)),
         };
         pause(deadline, args, lacks).await?;
@@ -162,7 +167,7 @@ async fn print_dry_run(
     found: Option<&Member>,
 ) -> Result<(), Failure> {
     let Some(new) = found else {
-        eprintln!(
+        note!(
             "would create a token, wait for {} to join and catch up, and swap it with node {} in one change; currently {}",
             describe_target(&args.with),
             args.old,

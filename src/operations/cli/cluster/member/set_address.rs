@@ -6,6 +6,7 @@ use serde_json::json;
 use super::call_leader;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output::note;
 use crate::operations::cli::{ConfigArgs, Global, configuration, output};
 use crate::operations::config::input;
 use crate::operations::node::addresses::{self, OfflineChange};
@@ -52,7 +53,7 @@ pub(super) async fn run(global: &Global, args: SetAddressArgs) -> Result<(), Fai
     ];
     output::print_record(global.output, record);
     if moves && !set.was_done {
-        eprintln!(
+        note!(
             "start node {node_id} at its new address, and update cluster.members on every node; a node that has a `dial` for it \
              calls that address until it restarts with another"
         );
@@ -75,13 +76,11 @@ fn set_offline(global: &Global, args: &ConfigArgs) -> Result<(), Failure> {
     let rows = before.iter().zip(&after).map(row).collect();
     output::print_records(global.output, &["node", "peer_before", "peer", "client_before", "client"], rows);
     for node_id in unlisted {
-        eprintln!(
-            "warning: node {node_id} keeps its addresses; if it moves, add it to cluster.members and repeat this command"
-        );
+        note!("warning: node {node_id} keeps its addresses; if it moves, add it to cluster.members and repeat this command");
     }
     for (node_id, dial) in config.cluster.members.iter().filter_map(|member| Some((member.id, member.dial.as_ref()?))) {
-        eprintln!("warning: node {node_id} is called at its `dial` address, {dial}, whatever its peer address is");
+        note!("warning: node {node_id} is called at its `dial` address, {dial}, whatever its peer address is");
     }
-    eprintln!("run this command on every other node, with the same cluster.members; then start them all");
+    note!("run this command on every other node, with the same cluster.members; then start them all");
     Ok(())
 }

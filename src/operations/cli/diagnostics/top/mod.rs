@@ -26,6 +26,7 @@ use crate::operations::cli::cluster::status::status_within;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format};
+use crate::operations::cli::typed;
 use crate::proto::admin::GetMetricsRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 use page::MetricsPage;
@@ -42,7 +43,7 @@ pub(crate) struct TopArgs {
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_interval)]
     every: Duration,
     /// Exit after this many refreshes
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", value_parser = typed::count::<u64>)]
     looks: Option<u64>,
     /// Print plain lines, even on a terminal
     #[arg(long)]

@@ -11,6 +11,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format, Record};
+use crate::operations::config::input;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
 
@@ -45,7 +46,7 @@ impl PaymentArgs {
     pub(crate) fn name(&self) -> (String, String) {
         let name = self.payment.join("/");
         let (gateway, payment_id) = name.split_once('/').unwrap_or((&name, ""));
-        (gateway.to_owned(), payment_id.to_owned())
+        (input::trim(gateway).to_ascii_lowercase(), input::trim(payment_id).to_owned())
     }
 }
 
@@ -177,7 +178,7 @@ mod tests {
     fn accepts_two_arguments_or_slash_form() {
         let name = |words: &[&str]| PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name();
         let expected = ("midtrans".to_owned(), "p-1".to_owned());
-        assert_eq!((name(&["midtrans", "p-1"]), name(&["midtrans/p-1"])), (expected.clone(), expected));
+        assert_eq!((name(&["midtrans", "p-1"]), name(&["Midtrans/p-1 "])), (expected.clone(), expected));
         assert_eq!(name(&["midtrans"]), ("midtrans".to_owned(), String::new()));
     }
 

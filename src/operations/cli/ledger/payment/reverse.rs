@@ -9,6 +9,7 @@ use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::ledger::order::describe_receipt;
 use crate::operations::cli::output::{self, Record, rupiah};
+use crate::operations::cli::typed;
 use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
 use crate::proto::admin::reverse_payment_request::Amount;
 use crate::proto::admin::{PaymentReversed, ReversePaymentRequest};
@@ -26,7 +27,7 @@ pub(crate) struct ReverseArgs {
     #[arg(long)]
     reference: String,
     /// Amount of this reversal, in whole rupiah; defaults to all that is left of the payment
-    #[arg(long, value_name = "RUPIAH")]
+    #[arg(long, value_name = "RUPIAH", value_parser = typed::rupiah)]
     amount_idr: Option<i64>,
     /// Skip the confirmation prompt, for scripts
     #[arg(long)]

@@ -10,6 +10,7 @@ use crate::operations::cli::audit::progress::Progress;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::ledger::order;
+use crate::operations::cli::output::{counted, note};
 use crate::proto::admin::GetStatusRequest;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -80,7 +81,7 @@ impl Reconciliation<'_> {
                     Ok(response) if response.outcome() == PaymentOutcome::Applied => issued += 1,
                     Ok(_) => due += 1,
                     Err(failure) if matches!(failure.code, Code::Failed | Code::Usage) => {
-                        eprintln!("order {order}: {}", failure.message)
+                        note!("order {order}: {}", failure.message)
                     }
                     Err(failure) => {
                         return Err(Failure {
@@ -93,7 +94,7 @@ impl Reconciliation<'_> {
             }
         }
         progress.finish();
-        eprintln!("recorded {} payments: {issued} issued stamps, and {due} became refunds due", issued + due);
+        note!("recorded {}: {issued} issued stamps, and {due} left a refund due", counted(issued + due, "payment"));
         Ok(issued + due)
     }
 }

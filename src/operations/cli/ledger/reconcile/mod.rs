@@ -3,7 +3,6 @@
 
 mod apply;
 mod compare;
-mod dates;
 mod spool;
 mod statement;
 #[cfg(test)]
@@ -16,7 +15,6 @@ use clap::Args;
 use serde_json::json;
 
 use self::compare::{Finding, Recorded, Scope, Verdict};
-use self::dates::DateOrder;
 use self::spool::{Item, Spool};
 use self::statement::Statement;
 use super::list::each_payment;
@@ -25,9 +23,11 @@ use crate::limits::RECONCILE_PARTITIONS;
 use crate::operations::cli::Global;
 use crate::operations::cli::audit::progress::Progress;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record, rupiah};
+use crate::operations::cli::output::{self, Record, counted, note, rupiah};
 use crate::operations::cli::pages::{self, Page};
 use crate::operations::cli::time::PeriodArgs;
+use crate::operations::cli::time::dates::DateOrder;
+use crate::operations::cli::typed;
 use crate::proto::admin::ListPaymentsRequest;
 use crate::proto::v1::Payment;
 use crate::transport::gateways::{ForeignIds, Source};
@@ -54,8 +54,8 @@ pub(crate) struct ReconcileArgs {
     yes: bool,
     /// Record an amount up to this far above the order's price as a fee that the buyer paid on top.
     /// Otherwise such a payment becomes a refund due
-    #[arg(long, value_name = "RUPIAH", requires = "apply")]
-    fee_max_idr: Option<u32>,
+    #[arg(long, value_name = "RUPIAH", requires = "apply", value_parser = typed::rupiah)]
+    fee_max_idr: Option<i64>,
     /// Print the sums instead of the differences
     #[arg(long)]
     summary: bool,
@@ -111,11 +111,12 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let mut open: u64 = sums[Verdict::MissingInLedger as usize..NOT_COMPARED].iter().map(|sum| sum.payments).sum();
     let mut next = "docs/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
-        let question = format!("Record {} payments of {} in all? [y/N]", recordable.payments, rupiah(recordable.gateway_idr));
-        if !args.yes && !["y", "yes"].contains(&output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str()) {
+        let question =
+            format!("Record {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
+        if !args.yes && !output::agrees(&question) {
             return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
         }
-        open -= reconciliation.apply(args.fee_max_idr.unwrap_or(0).into()).await?;
+        open -= reconciliation.apply(args.fee_max_idr.unwrap_or(0)).await?;
     } else if recordable.payments > 0 {
         next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
     }
@@ -124,7 +125,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     } else {
         Err(Failure::new(
             Code::VerificationFailed,
-            format!("{open} payments differ between the statement and the ledger"),
+            format!("the statement and the ledger differ in {}", counted(open, "payment")),
             next,
         ))
     }
@@ -195,7 +196,7 @@ impl<'a> Reconciliation<'a> {
             }
         }
         if count > 0 {
-            eprintln!("warning: {count} refunds name no order, such as row {example_row}: check them in the dashboard");
+            note!("warning: no order is named by {}, as in row {example_row}: check the dashboard", counted(count, "refund"));
         }
         self.scope.unplaced_refund_idr = smallest;
         Ok(())
@@ -240,16 +241,16 @@ impl<'a> Reconciliation<'a> {
             output::print_records(format, &columns, RESULTS.into_iter().zip(self.sums).map(row).collect());
         }
         for (result, sum) in RESULTS.into_iter().zip(self.sums).filter(|_| !is_summary) {
-            eprintln!(
-                "{result}: {} payments, {} at the gateway, {} in the ledger",
-                sum.payments,
+            note!(
+                "{result}: {}, {} at the gateway, {} in the ledger",
+                counted(sum.payments, "payment"),
                 rupiah(sum.gateway_idr),
                 rupiah(sum.ledger_idr)
             );
         }
         let [from, until] =
             [self.scope.period.start, self.scope.period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
-        eprintln!("compared as of log index {log_index}, for the period from {from} to {until}");
+        note!("compared as of log index {log_index}, for the period from {from} to {until}");
         Ok(())
     }
 }

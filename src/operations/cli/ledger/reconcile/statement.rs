@@ -5,10 +5,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::dates::{self, DateOrder};
 use crate::domain::{OrderId, PaymentId};
 use crate::operations::cli::ledger::table::{Column, Table};
 use crate::operations::cli::time::Zone;
+use crate::operations::cli::time::dates::{self, DateOrder};
 use crate::transport::gateways::{Source, parse_extended_order, parse_own_order};
 
 const ORDER_ID: Column = &["orderid"];

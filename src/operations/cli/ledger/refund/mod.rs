@@ -14,14 +14,14 @@ use self::payouts::Payout;
 use super::list::each_payment;
 use super::order::describe_receipt;
 use super::payment::{PaymentArgs, reason};
-use crate::domain::Gateway;
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Format, Record, rupiah};
+use crate::operations::cli::output::{self, Format, Record, counted, note, rupiah};
 use crate::operations::cli::pages::{self, Page, page_size};
 use crate::operations::cli::time::PeriodArgs;
+use crate::operations::cli::typed;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{
     ListPaymentsRequest, ListRefundsDueRequest, PaymentState, SettleRefundRequest, SettleRefundResponse,
@@ -48,7 +48,7 @@ pub(crate) enum RefundCommand {
 #[derive(Debug, Args)]
 pub(crate) struct ListArgs {
     /// Only refunds of payments through this gateway
-    #[arg(long, value_parser = |text: &str| Gateway::new(text).map(|_| text.to_owned()).map_err(|limit| limit.to_string()))]
+    #[arg(long, value_parser = typed::gateway)]
     gateway: Option<String>,
     /// Only refunds for orders of this account
     #[arg(long)]
@@ -56,7 +56,7 @@ pub(crate) struct ListArgs {
     #[command(flatten)]
     period: PeriodArgs,
     /// Maximum number of refunds; unlimited by default
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u32>)]
     limit: Option<u32>,
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct SettleArgs {
     #[command(flatten)]
     payment: PaymentArgs,
     /// Amount paid out, in whole rupiah; must equal the refund due
-    #[arg(long, value_name = "RUPIAH", required_unless_present = "file")]
+    #[arg(long, value_name = "RUPIAH", required_unless_present = "file", value_parser = typed::rupiah)]
     amount_idr: Option<i64>,
     /// Reference of the transfer in the payer's books, never a person's name or account number
     #[arg(long, required_unless_present = "file")]
@@ -100,7 +100,8 @@ async fn due_to_account(global: &Global, account_id: String) -> Result<HashSet<P
 }
 
 async fn list(global: &Global, args: ListArgs) -> Result<(), Failure> {
-    let (ListArgs { gateway, account, limit, .. }, [from, until]) = (&args, args.period.bounds()?);
+    let (ListArgs { account, limit, .. }, [from, until]) = (&args, args.period.bounds()?);
+    let gateway = args.gateway.clone().filter(|name| !name.is_empty());
     let of_account = OptionFuture::from(account.clone().map(|account| due_to_account(global, account))).await.transpose()?;
     let is_wanted = |refund: &Refund| {
         let name = refund.payment.clone().unwrap_or_default();
@@ -126,7 +127,7 @@ async fn list(global: &Global, args: ListArgs) -> Result<(), Failure> {
     };
     let Some(printed) = pages::print(global.output, &COLUMNS, limit, page).await? else { return Ok(()) };
     let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
-    eprintln!("refunds due: {}, total {}{more}", printed.records, rupiah(sum));
+    note!("refunds due: {}, total {}{more}", printed.records, rupiah(sum));
     Ok(())
 }
 
@@ -215,9 +216,9 @@ async fn settle_file(global: &Global, file: &Path, is_at_gateway: bool) -> Resul
         );
     }
     output::print_records(global.output, &["row", "payment", "amount_idr", "reference", "outcome", "message"], records);
-    eprintln!("{settled} of {} rows settled now, total {}", payouts.len(), rupiah(sum));
+    note!("{settled} of {} settled now, total {}", counted(payouts.len(), "row"), rupiah(sum));
     let next = "check each at the bank, because its money has left: it may be a wrong or a second refund";
-    let refusals =
-        (refused > 0).then(|| Failure::new(Code::VerificationFailed, format!("the ledger refused {refused} rows"), next));
+    let refusals = (refused > 0)
+        .then(|| Failure::new(Code::VerificationFailed, format!("the ledger refused {}", counted(refused, "row")), next));
     stopped.or(refusals).map_or(Ok(()), Err)
 }

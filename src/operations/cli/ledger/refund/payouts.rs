@@ -6,6 +6,7 @@ use std::path::Path;
 use crate::domain::{Gateway, PaymentId, SettlementReference};
 use crate::limits::PAYOUTS_MAX;
 use crate::operations::cli::ledger::table::{Column, Table};
+use crate::operations::cli::output::note;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::SettleRefundRequest;
 
@@ -47,7 +48,7 @@ pub(super) fn read(file: &Path) -> Result<Vec<Payout>, Failure> {
 fn payouts(mut table: Table) -> Result<Vec<Payout>, String> {
     table.name_by_part(STATUS[0]);
     if !table.has(STATUS) {
-        eprintln!("note: the file has no status column, so every row counts as paid out");
+        note!("note: the file has no status column, so every row counts as paid out");
     }
     let (mut payouts, mut seen) = (Vec::new(), HashMap::<_, Vec<(u64, bool, String)>>::new());
     while table.next(PAYMENT)? {

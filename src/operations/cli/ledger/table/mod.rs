@@ -25,6 +25,8 @@ use self::row::{Mark, Row, word};
 use self::sheet::Sheet;
 use crate::domain::Rupiah;
 use crate::limits::TABLE_ROW_BYTES_MAX;
+use crate::operations::cli::output::note;
+use crate::operations::cli::typed;
 use crate::operations::config::input;
 
 const TOTALS: [&str; 4] = ["total", "grandtotal", "subtotal", "jumlah"];
@@ -99,7 +101,7 @@ impl Table {
                 continue;
             }
             if TOTALS.contains(&id.replace(' ', "").as_str()) || id.is_empty() && (filled == 1 || has_label()) {
-                eprintln!("note: row {row} has no {}, and is taken for a total", key[0]);
+                note!("note: row {row} has no {}, and is taken for a total", key[0]);
                 continue;
             }
             if cells.iter().skip(self.header.len()).any(|cell| !cell.is_empty()) {
@@ -197,7 +199,7 @@ impl Table {
     }
 
     fn amount(&self, column: Column, text: &str) -> Result<i64, String> {
-        let amount = whole_rupiah(text).filter(|idr| Rupiah::payment(*idr).is_ok());
+        let amount = typed::whole_rupiah(text).filter(|idr| Rupiah::payment(*idr).is_ok());
         amount.ok_or_else(|| self.bad(column, "must be whole rupiah, such as 20000 or Rp20.000,00"))
     }
 
@@ -206,17 +208,4 @@ impl Table {
         let (number, heading) = self.place(column).map_or((0, column[0]), |at| (at + 1, &self.header[at]));
         format!("row {}, column {number} ({heading}) {why}", self.row)
     }
-}
-
-/// Parses `20000`, `Rp 20.000,00`, `IDR 20,000.00` or `Rp20.000,-`. Rupiah have no cents, so three
-/// digits after a separator are thousands.
-fn whole_rupiah(text: &str) -> Option<i64> {
-    let text: String = text.to_ascii_lowercase().split_whitespace().collect();
-    let text = ["rp.", "rp", "idr"].iter().find_map(|unit| text.strip_prefix(unit)).unwrap_or(&text);
-    let whole = [",-", ",00", ".00", ",0", ".0"].iter().find_map(|cents| text.strip_suffix(cents)).unwrap_or(text);
-    let groups: Vec<_> = whole.split(if whole.contains('.') { '.' } else { ',' }).collect();
-    let is_grouped =
-        groups.len() == 1 || (1..=3).contains(&groups[0].len()) && groups[1..].iter().all(|group| group.len() == 3);
-    let digits = groups.concat();
-    digits.parse().ok().filter(|_| is_grouped && digits.bytes().all(|byte| byte.is_ascii_digit()))
 }

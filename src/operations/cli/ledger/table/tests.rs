@@ -43,16 +43,6 @@ fn declaring(mut archive: Vec<u8>, part: &str, bytes: u64) -> Vec<u8> {
 }
 
 #[test]
-fn amounts_are_whole_rupiah() {
-    for text in ["20000", "20000.00", "20000,0", "20.000", "20,000", "Rp20.000,-", "rp. 20.000,00", "20\u{a0}000"] {
-        assert_eq!(whole_rupiah(text), Some(20_000), "{text}");
-    }
-    for text in ["", "-20000", "+20000", "20000.50", "2.00.000", "20000.000", "20.000,000", "2E+04", "$20000", ".000", "20rb"] {
-        assert_eq!(whole_rupiah(text), None, "{text}");
-    }
-}
-
-#[test]
 fn cell_gives_the_value_that_a_spreadsheet_shows() {
     for (entered, text) in [
         ("20000.00", "20000"),

@@ -25,7 +25,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::addresses::WEBHOOK;
 use crate::operations::cli::credentials::{host_of, without_scheme};
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record};
+use crate::operations::cli::output::{self, Record, counted, note};
 use crate::transport::security::Dialer;
 
 /// The output has a row for every line, so an error names only the first ones.
@@ -76,7 +76,7 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     }
     let (sent, unsent) = (records.len(), notifications.get(records.len()));
     output::print_records(global.output, &["line", "gateway", "status", "outcome", "payment", "message"], records);
-    eprintln!("{sent} notifications sent, {rejected} rejected");
+    note!("{} sent, {rejected} rejected", counted(sent, "notification"));
     let again = "run the command again: it is safe to repeat";
     match (last_error, unsent) {
         (Some(why), Some(first)) => {
@@ -90,7 +90,7 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
             Err(Failure::new(code, message, format!("when the cause is gone, {again}")))
         }
         (None, _) if rejected > 0 => {
-            let message = format!("{rejected} of {sent} notifications were rejected");
+            let message = format!("the nodes rejected {rejected} of {}", counted(sent, "notification"));
             Err(Failure::new(
                 Code::VerificationFailed,
                 message,

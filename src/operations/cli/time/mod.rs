@@ -1,5 +1,7 @@
 //! Times on the command line: with an offset, with a zone, or in the zone of `--zone`.
 
+pub(super) mod dates;
+
 use std::ops::Range;
 
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeZone as _};
@@ -63,6 +65,11 @@ pub(super) enum Time {
 }
 
 impl Time {
+    /// Like [`Self::parse`], and also reads any other form that has one meaning.
+    fn parse_typed(text: &str) -> Result<Self, String> {
+        Self::parse(&dates::standardize(text)?)
+    }
+
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let text = input::unquote(text).to_ascii_uppercase();
         if let Ok(ms) = text.parse::<i64>() {
@@ -89,12 +96,12 @@ impl Time {
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(super) struct PeriodArgs {
-    /// Start time, inclusive: 2024-09-02, 2024-09-02T14:00+07:00, "2024-09-02 14:00 WIB", or Unix
+    /// Start time, inclusive: 2024-09-02, 2024-09-02T14:00+07:00, "2 Sep 2024 14.00 WIB", or Unix
     /// milliseconds
-    #[arg(long, value_name = "TIME", value_parser = Time::parse)]
+    #[arg(long, value_name = "TIME", value_parser = Time::parse_typed)]
     from: Option<Time>,
     /// End time, exclusive
-    #[arg(long, value_name = "TIME", value_parser = Time::parse)]
+    #[arg(long, value_name = "TIME", value_parser = Time::parse_typed)]
     until: Option<Time>,
     /// Zone of the times that name none, and of a report's days: Asia/Jakarta, WIB or +07:00
     #[arg(long, value_name = "ZONE", default_value = "UTC", allow_hyphen_values = true, value_parser = Zone::parse)]
@@ -125,7 +132,7 @@ mod tests {
     use super::*;
 
     fn unix_ms(text: &str, zone: &str) -> Result<i64, String> {
-        let period = PeriodArgs { from: Some(Time::parse(text)?), until: None, zone: Zone::parse(zone)? };
+        let period = PeriodArgs { from: Some(Time::parse_typed(text)?), until: None, zone: Zone::parse(zone)? };
         period.bounds().map(|[from, _]| from).map_err(|failure| failure.message)
     }
 
@@ -141,10 +148,16 @@ mod tests {
             ("2024-09-02 15:00:00 WITA", "WIB"),
             ("2024-09-02T14:00", "Asia/Jakarta"),
             ("2024-09-02", "-07:00"),
+            ("2024/09/02 14.00", "WIB"),
+            ("2024-09-02 02:00 PM", "WIB"),
+            ("2 September 2024 pukul 14.00 WIB", "UTC"),
+            ("Sep 2, 2024 2:00 pm Asia/Jakarta", "UTC"),
+            ("02-Sep-2024 -07:00", "UTC"),
             ("2024-09-02 America/Los_Angeles", "UTC"),
         ] {
             assert_eq!(unix_ms(text, zone), Ok(1_725_260_400_000), "{text} in {zone}");
         }
+        assert_eq!(unix_ms("25/10/2024", "WIB"), unix_ms("2024-10-25", "WIB"));
         let late = 1_725_296_400_000;
         assert_eq!(
             ["UTC", "WIB"].map(|zone| Zone::parse(zone).unwrap().day_of(late).to_string()),
@@ -165,6 +178,8 @@ mod tests {
             "yesterday",
             "2024-13-01",
             "02-09-24",
+            "24-09-02",
+            "2 Sep 2024+07:00",
             "02/09/2024",
         ] {
             assert!(unix_ms(bad, "UTC").is_err_and(|why| why.contains("2024-09-02")), "{bad}");
@@ -173,7 +188,8 @@ mod tests {
             ("1970-01-01", "later than 1970"),
             ("2024-09-02-14:00", "a T or a space"),
             ("2024-09-02 14:00 Jakarta", "Asia/Jakarta"),
-            ("2024-09-02 02:00 PM", "Asia/Jakarta"),
+            ("2024-09-02 14:00 AM", "Asia/Jakarta"),
+            ("02/09/2024", "ambiguous day and month"),
             ("2024-09-02 25:00", "Asia/Jakarta"),
             ("2024-10-27 02:30 Europe/Amsterdam", "daylight saving"),
         ] {

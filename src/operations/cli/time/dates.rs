@@ -1,11 +1,12 @@
-//! Times in a statement, as gateways write them and as spreadsheets rewrite them.
+//! Times in other forms than ISO 8601, as people, gateways and spreadsheets write them.
 
 use clap::ValueEnum;
 
-use crate::operations::cli::time::{Time, Zone};
+use super::{Time, Zone};
+use crate::operations::config::input;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum DateOrder {
+pub(in crate::operations::cli) enum DateOrder {
     /// 05/10/2026 is in October
     Dmy,
     /// 05/10/2026 is in May
@@ -16,9 +17,24 @@ pub(super) enum DateOrder {
 const MONTHS: [&str; 12] =
     ["jan", "feb peb", "mar", "apr", "may mei", "jun", "jul", "aug agu ags agt", "sep", "oct okt", "nov nop", "dec des"];
 const UNKNOWN: &str = "must be a time such as 2026-10-05 10:14:51";
+const AMBIGUOUS: &str = "has an ambiguous day and month: pass --date-order dmy or mdy";
 
-/// Returns Unix milliseconds. A time without an offset is in `zone`.
-pub(super) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<i64, String> {
+/// Rewrites the value of a flag so that [`Time::parse`] reads it.
+pub(in crate::operations::cli) fn standardize(text: &str) -> Result<String, String> {
+    let text = input::unquote(text);
+    let Err(why) = Time::parse(text) else { return Ok(text.to_owned()) };
+    let (local, _) = split_zone(text);
+    // 24-09-02 may begin or end with its year, and what follows a third dash may be an offset.
+    let has_year = local.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() == 4);
+    match (has_year && local.matches('-').count() <= 2).then(|| rewrite(text, None)) {
+        Some(Ok(rewritten)) if Time::parse(&rewritten).is_ok() => Ok(rewritten),
+        Some(Err(AMBIGUOUS)) => Err("has an ambiguous day and month: write 2024-09-02 or \"2 Sep 2024\"".to_owned()),
+        _ => Err(why),
+    }
+}
+
+/// Returns a statement's time in Unix milliseconds. A time without an offset is in `zone`.
+pub(in crate::operations::cli) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<i64, String> {
     let time = Time::parse(text).or_else(|_| Time::parse(&rewrite(text, order)?).map_err(|_| UNKNOWN))?;
     match time {
         Time::UnixMs(ms) => Ok(ms),
@@ -26,13 +42,19 @@ pub(super) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<
     }
 }
 
+/// Separates a last word that is a zone or an offset.
+fn split_zone(text: &str) -> (&str, &str) {
+    text.rsplit_once(char::is_whitespace).filter(|(_, zone)| Zone::parse(zone).is_ok()).unwrap_or((text, ""))
+}
+
 /// Puts the year first, and the time on a 24-hour clock.
 fn rewrite(text: &str, order: Option<DateOrder>) -> Result<String, &'static str> {
+    let (text, zone) = split_zone(text);
     let text = text.to_ascii_lowercase();
     let parts: Vec<_> =
         text.split(|c: char| c.is_whitespace() || "/-.,:".contains(c)).filter(|part| !["", "pukul"].contains(part)).collect();
     let [first, second, third, rest @ ..] = &parts[..] else { return Err(UNKNOWN) };
-    let number = |part: &str| part.parse::<usize>().map_err(|_| UNKNOWN);
+    let number = |part: &str| part.parse::<usize>().ok().filter(|_| !part.starts_with('+')).ok_or(UNKNOWN);
     let named =
         |part: &str| MONTHS.iter().position(|names| names.split(' ').any(|name| part.starts_with(name))).map(|at| at + 1);
     let (year, month, day) = match (named(first), named(second)) {
@@ -42,21 +64,20 @@ fn rewrite(text: &str, order: Option<DateOrder>) -> Result<String, &'static str>
         _ => match (number(first)?, number(second)?, order) {
             (month, day, Some(DateOrder::Mdy)) | (month, day @ 13.., None) => (third, month, day),
             (day, month, _) if order.is_some() || day > 12 || day == month => (third, month, day),
-            _ => return Err("has an ambiguous day and month: pass --date-order dmy or mdy"),
+            _ => return Err(AMBIGUOUS),
         },
     };
     let year = if year.len() == 2 { 2000 + number(year)? } else { number(year)? };
     let clock: Vec<_> = rest.iter().map_while(|part| number(part).ok()).collect();
     let [hour, minute, second] = [0, 1, 2].map(|at| clock.get(at).copied().unwrap_or(0));
-    let (hour, zone) = match &rest[clock.len()..] {
-        ["am", zone @ ..] => (hour % 12, zone),
-        ["pm", zone @ ..] => (hour % 12 + 12, zone),
-        zone => (hour, zone),
+    let hour = match (clock.len(), &rest[clock.len()..]) {
+        (0, []) => return Ok(format!("{year}-{month:02}-{day:02} {zone}")),
+        (1..=3, []) => hour,
+        (1..=3, ["am"]) if hour <= 12 => hour % 12,
+        (1..=3, ["pm"]) if hour < 24 => hour % 12 + 12,
+        _ => return Err(UNKNOWN),
     };
-    if clock.len() > 3 {
-        return Err(UNKNOWN);
-    }
-    Ok(format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02} {}", zone.join(" ")))
+    Ok(format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02} {zone}"))
 }
 
 #[cfg(test)]
@@ -74,6 +95,7 @@ mod tests {
             ("5 Oktober 2026 pukul 15.14 WITA", None),
             ("Oct 5, 2026 2:14 PM", None),
             ("05-Okt-26 14:14", None),
+            ("05 Oct 2026 15:14:00 +08:00", None),
             ("05/10/2026 14.14.00", Some(DateOrder::Dmy)),
             ("10/5/26 2:14:00 pm", Some(DateOrder::Mdy)),
         ] {
