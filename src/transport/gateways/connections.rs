@@ -59,7 +59,7 @@ mod tests {
     use tokio::net::TcpStream;
     use tokio::sync::Notify;
     use tokio::task::JoinHandle;
-    use tokio::time::{sleep, timeout};
+    use tokio::time::timeout;
 
     use super::*;
 
@@ -106,7 +106,7 @@ mod tests {
     /// Blocks the test's only thread, so `head` has arrived before the server starts its timeouts.
     fn connection(port: &Port, head: &str) -> TcpStream {
         let mut stream = std::net::TcpStream::connect(&port.address).unwrap();
-        io::Write::write_all(&mut stream, head.as_bytes()).unwrap();
+        std::io::Write::write_all(&mut stream, head.as_bytes()).unwrap();
         stream.set_nonblocking(true).unwrap();
         TcpStream::from_std(stream).unwrap()
     }
