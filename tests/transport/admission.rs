@@ -100,7 +100,8 @@ fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
     let length = u32::try_from(bytes + 1).unwrap().to_be_bytes();
     let begun = hyper::body::Frame::data(Bytes::from([&[0][..], &length, &vec![0; bytes]].concat()));
     let body = http_body_util::StreamBody::new(stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()));
-    http::Request::post(format!("/stampede.v1.IssuanceService/{method}"))
+    let service = if method == "CheckStamp" { "StampService" } else { "IssuanceService" };
+    http::Request::post(format!("/stampede.v1.{service}/{method}"))
         .header("content-type", "application/grpc")
         .header("te", "trailers")
         .body(tonic::body::Body::new(body))
@@ -108,7 +109,7 @@ fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
 }
 
 /// Keeps `calls` incomplete calls in flight on one connection.
-fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize, bytes: usize) {
+pub(crate) fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize, bytes: usize) {
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {

@@ -7,6 +7,7 @@
 mod admission;
 mod after_issue;
 mod bad_input;
+mod clients;
 mod drill_ledger;
 mod gateway_money;
 mod gateway_status;
@@ -18,7 +19,6 @@ mod identity;
 mod issuing;
 mod lists;
 mod members;
-mod reflection;
 mod scans;
 mod scripted;
 mod support;

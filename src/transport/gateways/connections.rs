@@ -42,7 +42,8 @@ pub(super) async fn serve(
             next = async { (listener.next().await.0, server.permit().await) } => next,
         };
         let router = router.clone();
-        let respond = move |request: Request<Incoming>| router.clone().call(request).map(|Ok(response)| response.map(Body::new));
+        let respond =
+            move |request: Request<Incoming>| router.clone().call(request).map(|Ok(response)| response.map(Body::new));
         tokio::spawn(server.serve(stream, permit, respond));
     }
     drop(listener);

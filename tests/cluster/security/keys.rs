@@ -103,7 +103,11 @@ fn grpcurl_connects_as_the_manual_says() {
     let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
     let (header, folder) = (r#"-H "authorization: Bearer $(cat shop.key)""#, ca.client("portal", "shop"));
     let run = |script: &str| Command::new("sh").args(["-c", script]).current_dir(cluster.path("")).output().unwrap();
-    assert_refused(&run(&with_key.replace(header, "")), 64 + 16, "needs a client certificate or an API key");
+    let anonymous = run(&with_key.replace(header, ""));
+    // The details are readable only if reflection describes them.
+    for said in ["needs a client certificate or an API key", r#""reason": "CREDENTIALS_INVALID""#, r#""effect": "none""#] {
+        assert_refused(&anonymous, 64 + 16, said);
+    }
     for script in [with_key.replace(header, &format!("-cert {folder}/tls.crt -key {folder}/tls.key")), with_key] {
         assert!(assert_ok(&run(&script)).to_string().contains("20000"));
     }

@@ -3,6 +3,7 @@
 mod commands;
 mod connections;
 mod keys;
+mod rest;
 mod roles;
 mod rotation;
 

@@ -1,0 +1,117 @@
+//! Compression and deadlines, and the requests that the gRPC library itself rejects.
+
+use std::io::Write;
+
+use futures_util::stream;
+use prost::Message;
+use stampede::limits;
+use stampede::proto::admin::GetStatusRequest;
+use stampede::proto::v1;
+use tonic::codec::CompressionEncoding::{Deflate, Gzip};
+use tonic::{Code, Status};
+
+use super::{last_index, order_id, send_in};
+use crate::support::{effect, info, start_with_series};
+
+const PLACE_ORDER: &str = "POST /stampede.v1.IssuanceService/PlaceOrder";
+
+fn order(number: u32) -> v1::PlaceOrderRequest {
+    v1::PlaceOrderRequest { order_id: order_id(number), account_id: "buyer".into(), series_code: "AAA".into(), quantity: 1 }
+}
+
+fn batch(order: v1::PlaceOrderRequest) -> v1::SubmitBatchRequest {
+    v1::SubmitBatchRequest {
+        batch_id: 1,
+        commands: vec![v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }],
+    }
+}
+
+fn framed(is_compressed: bool, message: &[u8]) -> Vec<u8> {
+    [&[u8::from(is_compressed)][..], &(message.len() as u32).to_be_bytes(), message].concat()
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+    encoder.write_all(bytes).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[tokio::test]
+async fn compressed_requests_are_served() {
+    let mut node = start_with_series().await;
+    for (first, encoding) in [(10, Gzip), (20, Deflate)] {
+        let mut client = node.client.clone().send_compressed(encoding);
+        client.place_order(order(first)).await.unwrap();
+        client.submit_batch(batch(order(first + 1))).await.unwrap();
+        let mut responses = client.submit_stream(stream::iter([batch(order(first + 2))])).await.unwrap().into_inner();
+        responses.message().await.unwrap().unwrap();
+        node.admin.clone().send_compressed(encoding).get_status(GetStatusRequest {}).await.unwrap();
+    }
+    let headers = [("content-type", "application/grpc"), ("grpc-encoding", "gzip")];
+    let left_plain =
+        send_in(true, &node.client_address, PLACE_ORDER, &headers, framed(false, &order(30).encode_to_vec())).await;
+    assert!(!left_plain.headers.contains_key("grpc-status"), "{left_plain:?}");
+    assert_eq!(node.status_when(|_| true).await.totals.unwrap().orders_awaiting_payment, 7);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn size_limits_apply_after_decompression() {
+    let node = start_with_series().await;
+    let mut client = node.client.clone().send_compressed(Gzip);
+    let large = |bytes| v1::PlaceOrderRequest { account_id: "a".repeat(bytes), ..order(1) };
+    let too_large = || batch(large(limits::CLIENT_MESSAGE_BYTES_MAX));
+    let mut responses = client.submit_stream(stream::iter([too_large()])).await.unwrap().into_inner();
+    let rows = [
+        (client.place_order(large(limits::CALL_BYTES_MAX)).await.unwrap_err(), "INVALID_FIELD", "8192 bytes"),
+        (client.submit_batch(too_large()).await.unwrap_err(), "INVALID_FIELD", "4194304 bytes"),
+        (responses.message().await.unwrap_err(), "MESSAGE_TOO_LARGE", "4194304 bytes"),
+    ];
+    for (status, reason, limit) in rows {
+        assert!(info(&status).reason == reason && effect(&status) == "none" && status.message().contains(limit), "{status:?}");
+    }
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn request_that_can_never_succeed_is_a_refusal() {
+    let mut node = start_with_series().await;
+    let (before, message) = (last_index(&mut node).await, order(1).encode_to_vec());
+    let (client, admin) = (node.client_address.clone(), node.admin_address.clone());
+    let (unsupported, malformed) = ((Code::Unimplemented, "UNSUPPORTED"), (Code::Internal, "MALFORMED_REQUEST"));
+    let rows = [
+        (&client, PLACE_ORDER, "snappy", framed(true, &message), unsupported),
+        (&client, "POST /stampede.v1.IssuanceService/SubmitStream", "snappy", Vec::new(), unsupported),
+        (&client, "POST /stampede.v1.IssuanceService/Refund", "identity", framed(false, &[]), unsupported),
+        (&client, "POST /stampede.admin.v1.AdminService/GetStatus", "identity", framed(false, &[]), unsupported),
+        (&admin, PLACE_ORDER, "identity", framed(false, &message), unsupported),
+        (&client, PLACE_ORDER, "identity", framed(false, &[0xff]), malformed),
+        (&client, "POST /stampede.v1.IssuanceService/SubmitBatch", "identity", framed(false, &[0xff]), malformed),
+        (&admin, "POST /stampede.admin.v1.AdminService/OpenSeries", "identity", framed(false, &[0xff]), malformed),
+        (&client, PLACE_ORDER, "identity", framed(true, &gzip(&message)), malformed),
+        (&client, PLACE_ORDER, "gzip", framed(true, &message), malformed),
+        (&client, PLACE_ORDER, "gzip", [framed(false, &message), framed(true, &gzip(&message))].concat(), malformed),
+    ];
+    for (address, route, encoding, body, expected) in rows {
+        let reply =
+            send_in(true, address, route, &[("content-type", "application/grpc"), ("grpc-encoding", encoding)], body).await;
+        let status = Status::from_header_map(&reply.headers).unwrap_or_else(|| panic!("{route} {encoding}: {reply:?}"));
+        assert_eq!(((status.code(), info(&status).reason.as_str()), effect(&status).as_str()), (expected, "none"), "{route}");
+        if encoding == "snappy" {
+            assert_eq!(reply.headers.get_all("grpc-accept-encoding").iter().collect::<Vec<_>>(), ["gzip,deflate,identity"]);
+        }
+    }
+    assert_eq!(last_index(&mut node).await, before);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn node_ends_a_stream_at_its_deadline() {
+    let mut node = start_with_series().await;
+    let mut request = tonic::Request::new(stream::pending());
+    // The client's own timer covers only the wait for the response's headers.
+    request.metadata_mut().insert("grpc-timeout", "2S".parse().unwrap());
+    let status = node.client.submit_stream(request).await.unwrap().into_inner().message().await.unwrap_err();
+    assert_eq!((status.code(), effect(&status).as_str()), (Code::DeadlineExceeded, "retry"));
+    node.stop().await;
+}
