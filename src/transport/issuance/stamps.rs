@@ -63,7 +63,7 @@ impl<N: LedgerNode> StampService for Issuance<N> {
                     Failure::new(Reason::StampUnknown, "no issued stamp has this code: check it for typing errors").into()
                 );
             }
-            Ok(Response::new(draw(format!("{base}/verify/{}", request.code), format)?))
+            Ok(Response::new(draw(format!("{base}/verify/{}", verified.code), format)?))
         };
         self.calls.get_stamp_qr.count(drawn).await
     }
