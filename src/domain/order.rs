@@ -111,6 +111,19 @@ impl Order {
         if self.is_issued() { self.quantity.get() - self.revoked_stamps() } else { 0 }
     }
 
+    /// Valid stamps that are on no document. Once an order is issued, their number only falls.
+    #[must_use]
+    pub fn unused_stamps(&self) -> u32 {
+        self.valid_stamps().saturating_sub(self.stamped())
+    }
+
+    /// The number of its `nth` stamp, counted from 0, or `None` if it has no such stamp.
+    #[must_use]
+    pub fn stamp_number(&self, nth: u32) -> Option<StampNumber> {
+        let issue = self.issue().filter(|_| nth < self.quantity.get())?;
+        StampNumber::new(issue.first.get() + u64::from(nth)).ok()
+    }
+
     /// The price of so many of its stamps.
     #[must_use]
     pub fn value_of(&self, stamps: u32) -> Rupiah {

@@ -202,6 +202,9 @@ pub const WATCHES_MAX: usize = 16;
 pub const HISTORY_ENTRIES_AHEAD: usize = 8;
 /// Interval of progress messages on an idle watch.
 pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// Payments in the response to `GetOrder`. An honest order has a handful. With all their reversals
+/// they take under 400 KiB, which leaves room for the order's codes.
+pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
 /// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
 pub const PAGE_SIZE_MAX: u32 = 1_000;
 /// Page size of a request that sets none.

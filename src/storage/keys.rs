@@ -4,13 +4,14 @@
 //! ledger keeps each table in files of its own, so it needs no column families.
 //!
 //! Numbers are big-endian, so keys sort in numeric order. Strings are ASCII, and either come last
-//! or are followed by a byte that no name contains. `tests/storage/golden.rs` freezes the layout.
+//! or are followed by a byte that no name contains. A place is a log index(8) and an offset(4), and
+//! `!` inverts its bits. `tests/storage/golden.rs` freezes the layout.
 //!
 //! ```text
 //! log     00 name                       vote, committed, purged
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
-//!         00 "accounts"                 log index(8) up to which table 11 is complete
+//!         00 "indexes"                  log index(8) up to which tables 11 to 15 are complete
 //!         01                            TotalsRecord
 //!         02 code(3)                    SeriesRecord
 //!         03 order id(16)               OrderRecord
@@ -28,6 +29,10 @@
 //!         0f drill id(8) key            a record or index entry of a drill's ledger
 //!         10 drill id(8)                empty: index of drills that have unpaid orders
 //!         11 account 2f order id(16)    empty: index of orders, by account
+//!         12 order id(16) place(12)     PaymentRecord key: index of payments that issued nothing
+//!         13 account 2f !place(12)      order id(16): index of orders, by account, newest first
+//!         14 account 2f place(12)       index of issued orders, by account (`indexes::issued`)
+//!         15 account 2f document(32) place(12)    order id(16): index of stampings, by account
 //! ```
 
 use super::StorageError;
@@ -64,6 +69,10 @@ pub enum Table {
     Drills = 15,
     UnpaidDrills = 16,
     Accounts = 17,
+    UnappliedPayments = 18,
+    PlacedOrders = 19,
+    IssuedOrders = 20,
+    AccountStampings = 21,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -71,11 +80,12 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 /// Returns whether single keys are read from the table with this tag. The others are read only by
 /// range, and need neither a hash table nor a Bloom filter.
 pub(super) fn has_look_ups(tag: u8) -> bool {
-    [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit, Table::Accounts].iter().all(|table| *table as u8 != tag)
+    tag < Table::Accounts as u8
+        && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit].iter().all(|table| *table as u8 != tag)
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::Accounts;
+    pub(super) const LAST: Self = Self::AccountStampings;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -104,7 +114,7 @@ pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
 pub const TOTALS: [u8; 1] = Table::Totals.start();
-pub(super) const ACCOUNTS_INDEXED_THROUGH: &[u8] = b"\x00accounts";
+pub(super) const INDEXED_THROUGH: &[u8] = b"\x00indexes";
 
 #[inline]
 fn tagged<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Vec<u8> {
@@ -123,10 +133,54 @@ pub(super) fn account_order(account: &AccountId, id: OrderId) -> Vec<u8> {
     tagged(Table::Accounts, &[account.as_str().as_bytes(), b"/", id.as_bytes()])
 }
 
-/// Returns the half-open range of one account's keys in the index.
-pub(super) fn orders_of(account: &AccountId) -> (Vec<u8>, Vec<u8>) {
-    let bounded = |separator: u8| tagged(Table::Accounts, &[account.as_str().as_bytes(), &[separator]]);
+/// Returns the half-open range of one account's keys in an index by account.
+pub(super) fn of_account(table: Table, account: &AccountId) -> (Vec<u8>, Vec<u8>) {
+    let bounded = |separator: u8| tagged(table, &[account.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
+}
+
+pub(super) const PLACE_BYTES: usize = 12;
+pub(super) const FIRST_PLACE: Place = Place { log_index: 0, offset: 0 };
+/// Higher than the place of any command.
+pub(super) const LAST_PLACE: Place = Place { log_index: u64::MAX, offset: u32::MAX };
+
+pub(super) fn place(place: Place) -> [u8; PLACE_BYTES] {
+    let mut bytes = [0; PLACE_BYTES];
+    bytes[..8].copy_from_slice(&place.log_index.to_be_bytes());
+    bytes[8..].copy_from_slice(&place.offset.to_be_bytes());
+    bytes
+}
+
+/// Returns the place that `bytes` end with.
+pub(super) fn decode_place(bytes: &[u8]) -> Result<Place, StorageError> {
+    let parts = bytes.split_last_chunk().and_then(|(rest, offset)| Some((rest.last_chunk()?, offset)));
+    let (log_index, offset) = parts.ok_or_else(|| corrupt("index", "a place is cut short"))?;
+    Ok(Place { log_index: u64::from_be_bytes(*log_index), offset: u32::from_be_bytes(*offset) })
+}
+
+/// Reverses the order of places. It is its own inverse.
+pub(super) const fn inverted(place: Place) -> Place {
+    Place { log_index: !place.log_index, offset: !place.offset }
+}
+
+pub(super) fn decode_order_value(value: &[u8]) -> Result<OrderId, StorageError> {
+    value.try_into().map(OrderId::from_bytes).map_err(|_| corrupt("index", "a value is no order id"))
+}
+
+pub(super) fn unapplied_payment(order: OrderId, recorded: Place) -> Vec<u8> {
+    tagged(Table::UnappliedPayments, &[order.as_bytes(), &place(recorded)])
+}
+
+pub(super) fn placed_order(account: &AccountId, placed: Place) -> Vec<u8> {
+    tagged(Table::PlacedOrders, &[account.as_str().as_bytes(), b"/", &place(inverted(placed))])
+}
+
+pub(super) fn issued_order(account: &AccountId, issued: Place) -> Vec<u8> {
+    tagged(Table::IssuedOrders, &[account.as_str().as_bytes(), b"/", &place(issued)])
+}
+
+pub(super) fn account_stamping(account: &AccountId, document: DocumentDigest, stamped: Place) -> Vec<u8> {
+    tagged(Table::AccountStampings, &[account.as_str().as_bytes(), b"/", document.as_bytes(), &place(stamped)])
 }
 
 /// The bytes before the keys of a drill's ledger.

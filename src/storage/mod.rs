@@ -40,7 +40,7 @@ pub use cluster::{ClusterCommand, ClusterState};
 pub use data_dir::DataDir;
 pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
-pub use ledger::{DueTotal, LedgerScan, Page, RefundsDue, RocksLedger, RocksView};
+pub use ledger::{BalancePage, DueTotal, LedgerScan, OrderPayments, Page, RefundsDue, RocksLedger, RocksView};
 pub use log::RocksLog;
 pub use stats::{DiskStats, StoreStats};
 
@@ -229,6 +229,11 @@ pub trait LedgerState: LedgerView<Error = StorageError> {
     where
         Self: Sized,
     {
+        None
+    }
+
+    /// The same state with its secondary indexes, or `None` if the store has none.
+    fn indexed(&self) -> Option<&RocksView> {
         None
     }
 }

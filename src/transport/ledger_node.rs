@@ -11,7 +11,7 @@ use crate::consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError, Submitted, TokioRuntime,
 };
 use crate::domain::{Command, DrillId, FeatureLevel, LedgerView};
-use crate::storage::{LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, StorageError};
+use crate::storage::{LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, RocksView, StorageError};
 use crate::transport::peers::GrpcPeers;
 
 /// The node type used in production.
@@ -42,6 +42,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
 
     /// Returns the records of a drill in the same state, or `None` if this node has no drills.
     fn view_of_drill(_view: &Self::View, _drill: DrillId) -> Option<Self::View> {
+        None
+    }
+
+    /// Returns the same state with its secondary indexes, or `None` if this node has none.
+    fn indexed(_view: &Self::View) -> Option<&RocksView> {
         None
     }
 
@@ -94,6 +99,10 @@ where
 
     fn view_of_drill(view: &S::View, drill: DrillId) -> Option<S::View> {
         view.of_drill(drill)
+    }
+
+    fn indexed(view: &S::View) -> Option<&RocksView> {
+        view.indexed()
     }
 
     fn level(&self) -> FeatureLevel {

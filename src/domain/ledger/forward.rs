@@ -4,7 +4,9 @@ use std::marker::PhantomData;
 
 use super::{DrillView, LedgerView, MemoryLedger};
 use crate::domain::drill::DrillId;
-use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+};
 use crate::domain::order::Order;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
@@ -32,6 +34,8 @@ macro_rules! forward_look_ups {
             refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
             alias(alias: &PaymentName) -> Option<PaymentId>;
             correction(entry: Place) -> Option<Correction>;
+            next_unused(account: &AccountId, after: Option<Place>) -> Option<Order>;
+            account_stamping(account: &AccountId, document: DocumentDigest) -> Option<Stamping>;
         }
     };
     (@each $this:ident => $target:expr, $convert:expr; $($name:ident($($argument:ident: $type:ty),*) -> $found:ty;)*) => {

@@ -7,7 +7,9 @@ use std::ops::Bound;
 use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
 use crate::domain::drill::DrillId;
-use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+};
 use crate::domain::order::Order;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
@@ -36,6 +38,10 @@ pub struct MemoryLedger {
     documents: BTreeMap<(SeriesCode, StampNumber), DocumentDigest>,
     /// Refunds that are not settled.
     due: BTreeMap<Place, PaymentName>,
+    /// Orders that have unused stamps, by account and place of issue.
+    unused: BTreeMap<(AccountId, Place), OrderId>,
+    /// The earliest stamping of each account's documents.
+    first_stampings: BTreeMap<(AccountId, DocumentDigest), (Place, OrderId)>,
 }
 
 impl MemoryLedger {
@@ -57,10 +63,7 @@ impl MemoryLedger {
                 self.corrections.insert(correction.entry, *correction);
             }
             Change::Refund(refund) => self.absorb_refund(refund),
-            Change::Stamping(stamping) => {
-                self.documents.insert((stamping.series, stamping.number), stamping.document);
-                self.stampings.insert((stamping.order, stamping.document), stamping);
-            }
+            Change::Stamping(stamping) => self.absorb_stamping(stamping),
             Change::Policy(policy) => {
                 self.policies.insert(policy.terms.version(), policy);
             }
@@ -71,19 +74,35 @@ impl MemoryLedger {
     fn absorb_order(&mut self, order: Order) {
         if let Some(issue) = order.issue() {
             self.issued.insert((order.series, issue.first), order.id);
+            let key = (order.account.clone(), issue.place);
+            if order.unused_stamps() > 0 {
+                self.unused.insert(key, order.id);
+            } else {
+                self.unused.remove(&key);
+            }
         }
         let waits = order.is_awaiting_payment();
         if waits {
             self.expiry.insert((order.expires_at, order.id));
         }
-        // This is the only index entry that a transition removes: no order returns to awaiting
-        // payment, and an issue is permanent.
+        // No order returns to awaiting payment, and an issue is permanent.
         if let Some(before) = self.orders.insert(order.id, order)
             && before.is_awaiting_payment()
             && !waits
         {
             self.expiry.remove(&(before.expires_at, before.id));
         }
+    }
+
+    /// A stamping comes after its order, in a decision and in a scan alike.
+    fn absorb_stamping(&mut self, stamping: Stamping) {
+        if let Some(order) = self.orders.get(&stamping.order) {
+            let this = (stamping.place, order.id);
+            let first = self.first_stampings.entry((order.account.clone(), stamping.document)).or_insert(this);
+            *first = this.min(*first);
+        }
+        self.documents.insert((stamping.series, stamping.number), stamping.document);
+        self.stampings.insert((stamping.order, stamping.document), stamping);
     }
 
     fn remove_payment(&mut self, name: &PaymentName) {
@@ -263,6 +282,20 @@ impl LedgerView for MemoryLedger {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, Infallible> {
         Ok(self.peek_correction(entry).cloned())
+    }
+
+    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, Infallible> {
+        let start = match after {
+            Some(after) => Bound::Excluded((account.clone(), after)),
+            None => Bound::Included((account.clone(), Place { log_index: 0, offset: 0 })),
+        };
+        let next = self.unused.range((start, Bound::Unbounded)).next().filter(|((owner, _), _)| owner == account);
+        Ok(next.map(|(_, id)| self.orders[id].clone()))
+    }
+
+    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, Infallible> {
+        let first = self.first_stampings.get(&(account.clone(), document));
+        Ok(first.map(|(_, order)| self.stampings[&(*order, document)]))
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, Infallible>, Infallible> {

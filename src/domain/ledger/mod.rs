@@ -16,7 +16,7 @@ pub use memory::MemoryLedger;
 pub use overlay::{Edit, Overlay};
 
 use super::drill::DrillId;
-use super::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use super::names::{AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use super::order::Order;
 use super::payment::{Correction, Payment};
 use super::policy::Policy;
@@ -60,6 +60,18 @@ pub trait LedgerView {
 
     /// The correction of the entry at this position. The default is as for [`Self::alias`].
     fn correction(&self, _entry: Place) -> Result<Option<Correction>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Of the account's orders that have unused stamps, the first that was issued after `after`. The
+    /// default is for a ledger at feature level 0, where no command asks.
+    fn next_unused(&self, _account: &AccountId, _after: Option<Place>) -> Result<Option<Order>, Self::Error> {
+        Ok(None)
+    }
+
+    /// The earliest stamping of a document by any order of the account. The default is as for
+    /// [`Self::next_unused`].
+    fn account_stamping(&self, _account: &AccountId, _document: DocumentDigest) -> Result<Option<Stamping>, Self::Error> {
         Ok(None)
     }
 

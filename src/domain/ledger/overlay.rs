@@ -12,7 +12,9 @@ use super::overlay_table::Table;
 use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
 use crate::domain::drill::DrillId;
-use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+};
 use crate::domain::order::Order;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
@@ -41,6 +43,11 @@ struct Tables {
     corrections: RefCell<Table<Place, Correction>>,
     /// The aliases that were given or freed here.
     aliases: BTreeMap<PaymentName, Option<PaymentId>>,
+    /// The earliest stamping here of each account's documents.
+    first_stampings: BTreeMap<(AccountId, DocumentDigest), Stamping>,
+    /// For each account, the place of issue up to which the base's orders are known to have no
+    /// unused stamp left. Without it, every command of a batch would pass those orders again.
+    spent_through: RefCell<BTreeMap<AccountId, Place>>,
 }
 
 /// The old and the new value of one record.
@@ -129,6 +136,9 @@ impl Tables {
             }
             Change::Refund(refund) => self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name)),
             Change::Stamping(stamping) => {
+                if let Some(order) = self.orders.get_mut().get(&stamping.order, |id| base.order(*id))? {
+                    self.first_stampings.entry((order.account, stamping.document)).or_insert(stamping);
+                }
                 let key = (stamping.order, stamping.document);
                 self.stampings.get_mut().put(key, stamping, |(order, document)| base.stamping(*order, *document))
             }
@@ -249,5 +259,33 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, V::Error> {
         self.tables.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
+    }
+
+    /// Scans every order in the batch, but only if the base has no unused stamp for the account.
+    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, V::Error> {
+        let issued = |order: &Order| order.issue().map(|issue| issue.place);
+        let spent_through = self.tables.spent_through.borrow().get(account).copied();
+        let mut passed = after.max(spent_through);
+        while let Some(listed) = self.base.next_unused(account, passed)? {
+            let place = listed.issue().expect("an order with unused stamps is issued").place;
+            let current = self.tables.orders.borrow_mut().get(&listed.id, |_| Ok::<_, V::Error>(Some(listed.clone())))?;
+            if let Some(order) = current.filter(|order| order.unused_stamps() > 0) {
+                return Ok(Some(order));
+            }
+            passed = Some(place);
+            // With a later start, the orders in between were not looked at.
+            if after <= spent_through {
+                self.tables.spent_through.borrow_mut().insert(account.clone(), place);
+            }
+        }
+        // What was issued here is newer than everything in the base.
+        let orders = self.tables.orders.borrow();
+        let is_next = |order: &&Order| order.unused_stamps() > 0 && issued(order) > after && order.account == *account;
+        Ok(orders.differing().filter(is_next).min_by_key(|order| issued(order)).cloned())
+    }
+
+    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, V::Error> {
+        let here = || self.tables.first_stampings.get(&(account.clone(), document)).copied();
+        Ok(self.base.account_stamping(account, document)?.or_else(here))
     }
 }

@@ -3,6 +3,7 @@
 
 use super::RefundsDue;
 use super::buffer::WriteBuffer;
+use super::indexes::IndexWriter;
 use super::source::ReadSource;
 use super::write_behind::WriteBehind;
 use crate::domain::ledger::Edit;
@@ -21,6 +22,7 @@ pub(super) fn write_entry(
 ) -> Result<(), StorageError> {
     crash_point::reach("ledger.apply.before_write");
     let (buffer, mut record, mut last, mut result) = (store.buffer(), EncodedRecord::default(), Vec::new(), Ok(()));
+    let mut secondary = IndexWriter::default();
     overlay.finish(|edit| {
         record.encode(&edit.after);
         let EncodedRecord { key, value } = &record;
@@ -44,9 +46,10 @@ pub(super) fn write_entry(
             refunds_due.add(refund);
         }
         update_indexes(buffer, &edit, &mut last);
+        secondary.edit(buffer, &edit);
     });
     last.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
-    result
+    result.and_then(|()| secondary.finish(store))
 }
 
 /// What is added to `last` must be written after all edits, because an entry may free an alias and
@@ -61,9 +64,6 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecor
     }
     match after {
         Change::Order(order) => {
-            if before.is_none() {
-                buffer.insert(&here(keys::account_order(&order.account, order.id)), &[]);
-            }
             let waited = matches!(before, Some(Change::Order(before)) if before.is_awaiting_payment());
             match (waited, order.is_awaiting_payment()) {
                 (false, true) => buffer.insert(&here(keys::expiry(order.expires_at, order.id)), &[]),

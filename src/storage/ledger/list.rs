@@ -1,6 +1,8 @@
 //! Filtered pagination over a table in key order. A read blocks briefly: a page examines at most
 //! [`limits::LIST_RECORDS_EXAMINED_MAX`] records and returns the key at which to continue.
 
+use std::collections::BTreeMap;
+
 use super::RocksView;
 use crate::domain::{AccountId, Gateway, LedgerView, Order, OrderId, Payment};
 use crate::limits;
@@ -30,7 +32,7 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let all = (Table::Orders.start().to_vec(), Table::Orders.end().to_vec());
-        page(self, all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
+        self.page(all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
     }
 
     /// Like [`Self::orders_page`], for one account. It reads no other account's orders.
@@ -44,10 +46,9 @@ impl RocksView {
         size: usize,
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
-        page(self, keys::orders_of(account), from, size, |key, _| {
-            let order = key.last_chunk().map_or(Ok(None), |id| self.order(OrderId::from_bytes(*id)))?;
-            let order = order.filter(|order| order.account == *account);
-            Ok(Some(order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))?).filter(&is_wanted))
+        self.page(keys::of_account(Table::Accounts, account), from, size, |key, _| {
+            let id = key.last_chunk().ok_or_else(|| corrupt("account index", "a key is cut short"))?;
+            Ok(Some(self.indexed_order(account, OrderId::from_bytes(*id))?).filter(&is_wanted))
         })
     }
 
@@ -64,30 +65,68 @@ impl RocksView {
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
         let all = || (Table::Payments.start().to_vec(), Table::Payments.end().to_vec());
-        page(self, gateway.map_or_else(all, keys::payments_of), from, size, |_, value| pick(decode_payment(value)?))
+        self.page(gateway.map_or_else(all, keys::payments_of), from, size, |_, value| pick(decode_payment(value)?))
     }
-}
 
-fn page<R>(
-    view: &RocksView,
-    (start, end): (Vec<u8>, Vec<u8>),
-    from: &[u8],
-    size: usize,
-    pick: impl Fn(&[u8], &[u8]) -> Result<Option<R>, StorageError>,
-) -> Result<Page<R>, StorageError> {
-    let mut cursor = view.records().scan(start.max(from.to_vec()), end);
-    cursor.seek_to_first();
-    let mut page = Page { records: Vec::new(), next: None };
-    let mut examined = 0;
-    while let Some((key, value)) = cursor.item() {
-        if page.records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
-            page.next = Some(key.to_vec());
-            break;
+    /// Like [`Self::payments_page`], for the payments that name one order. It reads no others, unless
+    /// the order has more than one page may examine.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn order_payments_page<R>(
+        &self,
+        order: OrderId,
+        from: &[u8],
+        size: usize,
+        pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        let payments = self.oldest_payments(order, limits::LIST_RECORDS_EXAMINED_MAX)?;
+        if payments.len() == limits::LIST_RECORDS_EXAMINED_MAX {
+            return self.payments_page(
+                from,
+                size,
+                None,
+                |payment| if payment.order == order { pick(payment) } else { Ok(None) },
+            );
         }
-        examined += 1;
-        page.records.extend(pick(key, value)?);
-        cursor.next();
+        let mut by_key: BTreeMap<_, _> = payments.into_iter().map(|payment| (keys::payment(&payment.name), payment)).collect();
+        let mut records = Vec::new();
+        for (key, payment) in by_key.split_off(from) {
+            if records.len() == size {
+                return Ok(Page { records, next: Some(key) });
+            }
+            records.extend(pick(payment)?);
+        }
+        Ok(Page { records, next: None })
     }
-    cursor.status().map_err(rocks("list the ledger"))?;
-    Ok(page)
+
+    /// Reads an order that an index lists under `account`.
+    pub(super) fn indexed_order(&self, account: &AccountId, id: OrderId) -> Result<Order, StorageError> {
+        let order = self.order(id)?.filter(|order| order.account == *account);
+        order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
+    }
+
+    pub(super) fn page<R>(
+        &self,
+        (start, end): (Vec<u8>, Vec<u8>),
+        from: &[u8],
+        size: usize,
+        pick: impl Fn(&[u8], &[u8]) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        let mut cursor = self.records().scan(start.max(from.to_vec()), end);
+        cursor.seek_to_first();
+        let mut page = Page { records: Vec::new(), next: None };
+        let mut examined = 0;
+        while let Some((key, value)) = cursor.item() {
+            if page.records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+                page.next = Some(key.to_vec());
+                break;
+            }
+            examined += 1;
+            page.records.extend(pick(key, value)?);
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("list the ledger"))?;
+        Ok(page)
+    }
 }

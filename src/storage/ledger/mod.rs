@@ -21,13 +21,13 @@
 //! The ledger has no write-ahead log of its own. Applies stay in memory until a flush
 //! (`write_behind`), and those that a crash loses are replayed from the Raft log.
 
-mod account_index;
 mod buffer;
 mod empty_ranges;
 mod entry_writer;
 mod flush;
 mod generation;
 mod history;
+mod indexes;
 mod list;
 mod merge;
 #[cfg(feature = "planted-bugs")]
@@ -53,6 +53,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+pub use indexes::{BalancePage, OrderPayments};
 pub use list::Page;
 pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;

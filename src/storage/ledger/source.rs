@@ -146,12 +146,28 @@ impl Cursor<'_> {
         self.choose();
     }
 
-    /// Reads the last item of a range within one table whose keys are written only once.
+    /// Moves to the first item at or after `key`, which must not precede the range.
+    pub(super) fn seek(&mut self, key: &[u8]) {
+        let key = [&self.start[..self.prefix_bytes], key].concat();
+        self.raw.seek(&key);
+        self.heads = self.buffers.iter().map(|buffer| buffer.first_in(&key[..]..&self.end[..])).collect();
+        self.choose();
+    }
+
+    pub(super) fn read_first<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
+        self.seek_to_first();
+        self.status().map_err(rocks("read the ledger"))?;
+        Ok(self.item().map(|(key, value)| read(key, value)))
+    }
+
+    /// Reads the last item of a range within one table whose keys are never deleted.
     pub(super) fn read_last<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
         self.raw.seek_to_last();
         self.status().map_err(rocks("read the ledger"))?;
-        let last = self.buffers.iter().filter_map(|buffer| buffer.last_in(&self.start[..]..&self.end[..])).max();
-        self.buffered = last.filter(|(key, _)| Some(&key[..]) > self.raw.key()).and_then(|(key, value)| Some((key, value?)));
+        // Of equal keys the newest layer's counts, and `max_by` returns the last.
+        let last = self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..&self.end[..]));
+        let last = last.max_by(|(one, _), (other, _)| one.cmp(other));
+        self.buffered = last.filter(|(key, _)| Some(&key[..]) >= self.raw.key()).and_then(|(key, value)| Some((key, value?)));
         Ok(self.item().map(|(key, value)| read(key, value)))
     }
 
@@ -246,6 +262,10 @@ mod tests {
             if let Some(layer) = expected {
                 assert_eq!(cursor.item(), Some((&[3, key][..], &[layer][..])));
                 cursor.next();
+            }
+            if (0..3).all(|layer| digit(key, layer) < 2) {
+                let last = Records::real(&layers).range([3, key], [3, key + 1]).read_last(|_, value| value[0]);
+                assert_eq!(last.unwrap(), expected);
             }
         }
         assert_eq!(cursor.item(), None);

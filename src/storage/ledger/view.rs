@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::DB;
 
-use super::RefundsDue;
 use super::source::{Layers, ReadSource, Records};
+use super::{RefundsDue, indexes};
 use crate::domain::ledger::DrillView;
 use crate::domain::{
-    Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place,
-    Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
+    Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::codec::{
@@ -154,6 +154,10 @@ impl LedgerState for RocksView {
         Some(self.of_ledger(Some(drill)))
     }
 
+    fn indexed(&self) -> Option<&Self> {
+        Some(self)
+    }
+
     fn meta(&self) -> &LedgerMeta {
         &self.published.meta
     }
@@ -220,6 +224,14 @@ impl LedgerView for RocksView {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
         correction(&self.records(), entry)
+    }
+
+    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+        indexes::next_unused(&self.records(), account, after)
+    }
+
+    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+        indexes::account_stamping(&self.records(), account, document)
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {

@@ -17,13 +17,14 @@ use rocksdb::checkpoint::Checkpoint;
 use tokio::sync::oneshot;
 
 use super::entry_writer::write_entry;
+use super::indexes::rebuild;
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::write_behind::WriteBehind;
 use super::writer_view::WriterView;
-use super::{Generation, RecentDigests, RefundsDue, account_index};
+use super::{Generation, RecentDigests, RefundsDue};
 use crate::domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use crate::limits;
 use crate::planted::Bug;
@@ -94,7 +95,7 @@ fn is_joint(entry: &CommittedEntry) -> bool {
 /// Migrates a generation that was just opened, and loads its state.
 fn load(generation: Generation) -> Result<(WriteBehind, PublishedState), StorageError> {
     let meta = view::stored_meta(&generation)?;
-    account_index::complete(&generation, &meta)?;
+    rebuild::complete(&generation, &meta)?;
     let (store, passed) = (WriteBehind::new(&Arc::new(generation)), Watermarks::default());
     let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
@@ -279,7 +280,7 @@ impl Worker {
     fn start_checkpoint(&mut self, dir: PathBuf, reply: ResultSender<LedgerMeta>) -> Result<(), StorageError> {
         let meta = self.meta.clone();
         #[cfg(feature = "planted-bugs")]
-        account_index::mark_complete(self.store.buffer(), &meta);
+        rebuild::mark_complete(self.store.buffer(), &meta);
         self.store.start_flush(&self.meta, move |db, flushed| {
             let link =
                 |()| Checkpoint::new(db).and_then(|it| it.create_checkpoint(dir)).map_err(rocks("checkpoint the ledger"));

@@ -11,11 +11,11 @@ use std::time::Instant;
 
 use rocksdb::{DBRawIterator, ReadOptions};
 
-use super::account_index;
 use super::buffer::{BufferView, WriteBuffer};
 use super::empty_ranges::EmptyRanges;
 use super::flush::flush;
 use super::generation::Generation;
+use super::indexes::rebuild;
 use super::merge::merge_small_files;
 use super::source::{Layers, ReadSource};
 use crate::limits;
@@ -89,7 +89,7 @@ impl WriteBehind {
         let (generation, full) = (Arc::clone(self.generation()), Arc::clone(&self.layers.buffers[0].buffer));
         if full.size_bytes() > 0 {
             full.put(&keys::META, &encode_meta(meta));
-            account_index::mark_complete(&full, meta);
+            rebuild::mark_complete(&full, meta);
         }
         let spare = self.spare.take().and_then(Arc::into_inner).map(WriteBuffer::recycled);
         self.layers.buffers.insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));

@@ -1,12 +1,13 @@
 //! The writer thread's view of a ledger, which includes the entries that are not yet published.
 
+use super::indexes;
 use super::source::{ReadSource, Records};
 use super::view::{self, Watermarks};
 use super::write_behind::WriteBehind;
 use crate::domain::ledger::DrillView;
 use crate::domain::{
-    Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place,
-    Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
+    Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::{StorageError, keys};
@@ -80,6 +81,14 @@ impl LedgerView for WriterView<'_> {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
         view::correction(&self.records, entry)
+    }
+
+    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+        indexes::next_unused(&self.records, account, after)
+    }
+
+    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+        indexes::account_stamping(&self.records, account, document)
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {

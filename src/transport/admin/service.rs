@@ -244,7 +244,11 @@ impl AdminService for Admin {
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
                 let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
                 let read = move |view: &RocksView, from: &[u8]| {
-                    view.payments_page(from, size, filter.gateway.as_ref(), |payment| filter.select(view, payment))
+                    let pick = |payment| filter.select(view, payment);
+                    match filter.order {
+                        Some(order) => view.order_payments_page(order, from, size, pick),
+                        None => view.payments_page(from, size, filter.gateway.as_ref(), pick),
+                    }
                 };
                 let (mark, payments, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
                 let to_wire = |(payment, refund): &(_, Option<_>)| wire::payment(payment, refund.as_ref().map(wire::refund));

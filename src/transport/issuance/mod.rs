@@ -3,28 +3,26 @@
 //! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
 //! all go through [`Handler`].
 
+mod look_ups;
 pub(super) mod stamps;
 mod stream;
 mod verify;
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use futures_util::stream::BoxStream;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::domain::ledger::payment_ids;
-use crate::domain::{Caller, LedgerView, Payment, PaymentName, Role};
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::{CodeBudget, Handler};
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::security::Rights;
-use crate::transport::wire::{self, deadline, validate};
+use crate::transport::wire::{deadline, validate};
 
 pub struct Issuance<N> {
     handler: Handler<N>,
@@ -38,20 +36,6 @@ impl<N: LedgerNode> Issuance<N> {
     pub fn new(handler: Handler<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
         Self { handler, calls, stop }
     }
-}
-
-/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
-/// orders.
-fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
-    let Some(payment) = payment_ids::find(view, name)? else { return Ok(None) };
-    let is_visible = match caller {
-        Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
-        Some(caller) if caller.role == Role::Portal => {
-            view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account))
-        }
-        _ => true,
-    };
-    Ok(is_visible.then_some(payment))
 }
 
 /// Error for a reply that belongs to another kind of command, which is a bug.
@@ -151,59 +135,13 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     }
 
     async fn get_order(&self, request: Request<v1::GetOrderRequest>) -> Result<Response<v1::GetOrderResponse>, Status> {
-        self.calls
-            .get_order
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let until = Instant::now() + within;
-                let (rights, request) = (Rights::of(&request), request.get_ref());
-                let id = validate::order_id(&request.order_id).map_err(Failure::from)?;
-                let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
-                let (mark, found) = self.handler.read(consistency, within, move |view| view.order(id)).await?;
-                let Some(order) = found.filter(|order| rights.sees_account(&order.account)) else {
-                    let message = format!("no order {id} as of index {}", mark.read_index);
-                    return Err(Failure::new(Reason::OrderUnknown, message)
-                        .about("order", id.to_string())
-                        .with("read_index", mark.read_index)
-                        .status());
-                };
-                let codes = match order.serials() {
-                    Some(range) => {
-                        self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response(&rights)).await?.codes
-                    }
-                    None => Vec::new(),
-                };
-                Ok(Response::new(v1::GetOrderResponse { mark: Some(mark), order: Some(wire::order(&order, codes)) }))
-            })
-            .await
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        self.calls.get_order.count(async { Ok(Response::new(self.order(request.get_ref(), rights, within).await?)) }).await
     }
 
     async fn get_payment(&self, request: Request<v1::GetPaymentRequest>) -> Result<Response<v1::GetPaymentResponse>, Status> {
-        self.calls
-            .get_payment
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let (rights, request) = (Rights::of(&request), request.get_ref());
-                let name = validate::payment_name(&request.gateway, &request.payment_id).map_err(Failure::from)?;
-                let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
-                let asked = name.clone();
-                let look_up = move |view: &N::View| {
-                    let payment = visible_payment(view, &asked, rights.caller())?;
-                    let refund = payment.as_ref().map_or(Ok(None), |payment| view.refund(&payment.name))?;
-                    Ok((payment, refund))
-                };
-                let (mark, (payment, refund)) = self.handler.read(consistency, within, look_up).await?;
-                let Some(payment) = payment else {
-                    let message = format!("no payment {name} as of index {}", mark.read_index);
-                    return Err(Failure::new(Reason::PaymentUnknown, message)
-                        .about("payment", name.to_string())
-                        .with("read_index", mark.read_index)
-                        .status());
-                };
-                let payment = wire::payment(&payment, refund.as_ref().map(wire::refund));
-                Ok(Response::new(v1::GetPaymentResponse { mark: Some(mark), payment: Some(payment) }))
-            })
-            .await
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        self.calls.get_payment.count(async { Ok(Response::new(self.payment(request.get_ref(), rights, within).await?)) }).await
     }
 
     async fn verify_serial(

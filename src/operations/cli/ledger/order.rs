@@ -7,11 +7,11 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{list, void};
+use super::{list, payment, void};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
-use crate::operations::cli::output::{self, Record, note, rupiah};
+use crate::operations::cli::output::{self, Format, Record, note, rupiah};
 use crate::operations::cli::typed;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{
@@ -31,7 +31,7 @@ pub(crate) enum OrderCommand {
     Pay(PayArgs),
     /// List orders by id as of one moment, optionally filtered
     List(list::OrdersArgs),
-    /// Show an order's state, price, payment and stamp codes
+    /// Show an order's state, price and stamp codes, and every payment that names it
     Get(GetArgs),
     /// Cancel an unpaid order and release its stamps
     Cancel {
@@ -107,7 +107,7 @@ pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Fa
         OrderCommand::Place(args) => place(global, args).await?,
         OrderCommand::Pay(args) => pay(global, args).await?,
         OrderCommand::List(args) => return list::orders(global, args).await,
-        OrderCommand::Get(args) => describe(get(global, args.order_id, args.stale).await?.order.unwrap_or_default()),
+        OrderCommand::Get(args) => return get(global, args.order_id, args.stale).await.map(|found| show(global.output, found)),
         OrderCommand::Cancel { order_id } => cancel(global, order_id).await?,
         OrderCommand::Void(args) => void::run(global, &args).await?,
     };
@@ -256,6 +256,28 @@ async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
     let mut record = vec![("order_id", json!(order_id.to_string())), ("state", json!("cancelled"))];
     record.extend(describe_receipt(cancelled.receipt));
     Ok(record)
+}
+
+/// Prints an order and its payments: in a table below it, by name in CSV, and otherwise nested.
+fn show(format: Format, found: GetOrderResponse) {
+    let mut record = describe(found.order.unwrap_or_default());
+    let mut payments: Vec<_> = found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
+    if format == Format::Table {
+        output::print_record(format, record);
+        if !payments.is_empty() {
+            payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
+            output::print_line("");
+            output::print_records(format, &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(), payments);
+        }
+        if found.has_more_payments {
+            note!("later payments are left out: `stampede payment list --order ORDER_ID` shows them all");
+        }
+        return;
+    }
+    let names = || payments.iter().map(|payment| payment[0].1.clone()).collect();
+    record.push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
+    record.push(("has_more_payments", json!(found.has_more_payments)));
+    output::print_record(format, record);
 }
 
 fn describe(order: Order) -> Record {

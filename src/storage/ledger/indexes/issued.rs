@@ -1,0 +1,122 @@
+//! Index of each account's issued orders, in the order of their issue, with their unused stamps.
+//!
+//! An order is *spent* once it has no unused stamp, and it stays so. Deleting its entry would leave
+//! a tombstone, and a search for the oldest unused stamp would have to step over all of those.
+//! Instead, consecutive spent orders form a *run*, whose first and last entry refer to each other.
+//! A search jumps over a run with one seek, and a newly spent order joins the runs beside it with
+//! two. Nothing reads the entries inside a run.
+
+use crate::domain::{AccountId, DrillId, Order, OrderId, Place, SeriesCode};
+use crate::storage::StorageError;
+use crate::storage::codec::corrupt;
+use crate::storage::files::rocks;
+use crate::storage::keys::{self, Table};
+use crate::storage::ledger::buffer::WriteBuffer;
+use crate::storage::ledger::source::{Cursor, ReadSource, Records};
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Unused {
+    pub(super) order: OrderId,
+    pub(super) series: SeriesCode,
+    pub(super) stamps: u32,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Entry {
+    /// Stored as order id(16) code(3) stamps(4). `stamps` is 0 only until [`join_runs`] has run.
+    Unused(Unused),
+    /// Stored as place(12). A run of one order refers to itself.
+    Spent { other_end: Place },
+}
+
+impl Entry {
+    pub(super) fn of(order: &Order) -> Self {
+        Self::Unused(Unused { order: order.id, series: order.series, stamps: order.unused_stamps() })
+    }
+
+    pub(super) fn put(self, buffer: &WriteBuffer, drill: Option<DrillId>, account: &AccountId, issued: Place) {
+        let key = keys::in_ledger(drill, keys::issued_order(account, issued));
+        match self {
+            Self::Unused(Unused { order, series, stamps }) => {
+                let mut value = [0; 23];
+                value[..16].copy_from_slice(order.as_bytes());
+                value[16..19].copy_from_slice(series.as_bytes());
+                value[19..].copy_from_slice(&stamps.to_be_bytes());
+                buffer.put(&key, &value);
+            }
+            Self::Spent { other_end } => buffer.put(&key, &keys::place(other_end)),
+        }
+    }
+
+    pub(super) fn decode(value: &[u8]) -> Result<Self, StorageError> {
+        if value.len() == keys::PLACE_BYTES {
+            return Ok(Self::Spent { other_end: keys::decode_place(value)? });
+        }
+        let unused = || {
+            let (order, rest) = value.split_first_chunk()?;
+            let (series, stamps) = rest.split_last_chunk()?;
+            let series = SeriesCode::new(str::from_utf8(series).ok()?).ok()?;
+            Some(Unused { order: OrderId::from_bytes(*order), series, stamps: u32::from_be_bytes(*stamps) })
+        };
+        unused().map(Self::Unused).ok_or_else(|| corrupt("index of issued orders", "a value is malformed"))
+    }
+}
+
+/// Marks the order that was issued at `issued` as spent, in one run with its spent neighbours.
+pub(super) fn join_runs(
+    records: &Records<'_, impl ReadSource>,
+    buffer: &WriteBuffer,
+    account: &AccountId,
+    issued: Place,
+) -> Result<(), StorageError> {
+    let ((start, end), key) = (keys::of_account(Table::IssuedOrders, account), keys::issued_order(account, issued));
+    let next = records.range(keys::successor(&key), end).read_first(|_, value| Entry::decode(value))?.transpose()?;
+    let previous = records.range(start, key).read_last(|_, value| Entry::decode(value))?.transpose()?;
+    let [first, last] = [previous, next].map(|neighbour| match neighbour {
+        Some(Entry::Spent { other_end }) => other_end,
+        Some(Entry::Unused(_)) | None => issued,
+    });
+    Entry::Spent { other_end: last }.put(buffer, records.drill, account, first);
+    if last != first {
+        Entry::Spent { other_end: first }.put(buffer, records.drill, account, last);
+    }
+    if first != issued && last != issued {
+        Entry::Spent { other_end: last }.put(buffer, records.drill, account, issued);
+    }
+    Ok(())
+}
+
+/// Walks over the orders of one account that have unused stamps, oldest issue first.
+pub(super) struct UnusedOrders<'a> {
+    account: &'a AccountId,
+    cursor: Cursor<'a>,
+}
+
+impl<'a> UnusedOrders<'a> {
+    /// Starts after the order that was issued at `after`.
+    pub(super) fn new(records: &Records<'a, impl ReadSource>, account: &'a AccountId, after: Option<Place>) -> Self {
+        let (start, end) = keys::of_account(Table::IssuedOrders, account);
+        let mut cursor = records.range(after.map_or(start, |after| keys::successor(&keys::issued_order(account, after))), end);
+        cursor.seek_to_first();
+        Self { account, cursor }
+    }
+
+    /// Returns the next order, and the place of its issue.
+    pub(super) fn advance(&mut self) -> Result<Option<(Place, Unused)>, StorageError> {
+        while let Some((key, value)) = self.cursor.item() {
+            let issued = keys::decode_place(key)?;
+            match Entry::decode(value)? {
+                Entry::Unused(unused) => {
+                    self.cursor.next();
+                    return Ok(Some((issued, unused)));
+                }
+                Entry::Spent { other_end } if other_end > issued => {
+                    self.cursor.seek(&keys::successor(&keys::issued_order(self.account, other_end)));
+                }
+                Entry::Spent { .. } => self.cursor.next(),
+            }
+        }
+        self.cursor.status().map_err(rocks("read the ledger"))?;
+        Ok(None)
+    }
+}

@@ -1,0 +1,139 @@
+//! Look-ups in the secondary indexes. Each does a bounded amount of work.
+
+use std::collections::BTreeMap;
+
+use super::issued::UnusedOrders;
+use crate::domain::{AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode, Stamping};
+use crate::limits;
+use crate::planted::Bug;
+use crate::storage::codec::{corrupt, decode_payment};
+use crate::storage::files::rocks;
+use crate::storage::ledger::source::{ReadSource, Records};
+use crate::storage::ledger::view::{self, RocksView};
+use crate::storage::{StorageError, keys};
+
+/// The payments that name one order.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OrderPayments {
+    /// Oldest first, each with its refund.
+    pub payments: Vec<(Payment, Option<Refund>)>,
+    /// Later payments were left out.
+    pub has_more: bool,
+}
+
+/// A part of an account's unused stamps.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BalancePage {
+    pub unused: BTreeMap<SeriesCode, u64>,
+    /// Where the next part starts, or `None` after the last.
+    pub next: Option<Place>,
+}
+
+impl RocksView {
+    /// Returns the oldest `limit` payments that name an order, whether or not that order exists.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn payments_of_order(&self, id: OrderId, limit: usize) -> Result<OrderPayments, StorageError> {
+        let mut payments = self.oldest_payments(id, limit.saturating_add(1))?;
+        let has_more = payments.len() > limit;
+        payments.truncate(limit);
+        let with_refund = |payment: Payment| self.refund(&payment.name).map(|refund| (payment, refund));
+        Ok(OrderPayments { payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?, has_more })
+    }
+
+    pub(in crate::storage::ledger) fn oldest_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
+        let (records, mut found) = (self.records(), Vec::new());
+        let mut cursor =
+            records.range(keys::unapplied_payment(id, keys::FIRST_PLACE), keys::unapplied_payment(id, keys::LAST_PLACE));
+        cursor.seek_to_first();
+        while found.len() < limit
+            && let Some(key) = cursor.value()
+        {
+            match records.read(key.to_vec(), decode_payment)?.filter(|payment| payment.order == id) {
+                Some(payment) => found.push(payment),
+                // Planted bug 3 forgets payments. The node must not detect that before the drill does.
+                None if Bug::ForgetPaymentsOnRestart.is_active() => {}
+                None => return Err(corrupt("index of payments by order", "refers to no payment of its order")),
+            }
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("read the ledger"))?;
+        if let Some(issue) = self.order(id)?.as_ref().and_then(Order::issue) {
+            // After a correction, the name is free or belongs to a later payment.
+            found.extend(self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place));
+        }
+        found.sort_by_key(|payment| payment.recorded);
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    /// Returns an order's first `limit` stampings, oldest first. [`Order::stamped`] counts them all.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn stampings_of_order(&self, order: &Order, limit: usize) -> Result<Vec<Stamping>, StorageError> {
+        let used = (0..order.stamped()).filter_map(|nth| order.stamp_number(nth));
+        let stamping = |number| {
+            let found = self.document(order.series, number)?.map_or(Ok(None), |document| self.stamping(order.id, document))?;
+            found.ok_or_else(|| corrupt("documents index", format_args!("lacks a used stamp of order {}", order.id)))
+        };
+        used.take(limit).map(stamping).collect()
+    }
+
+    /// Returns up to `size` matching orders of an account, newest first, starting with the one that
+    /// was placed at or before `from`. Also returns the next page's `from`, unless this is the last.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn newest_orders_page(
+        &self,
+        account: &AccountId,
+        from: Option<Place>,
+        size: usize,
+        is_wanted: impl Fn(&Order) -> bool,
+    ) -> Result<(Vec<Order>, Option<Place>), StorageError> {
+        let from = keys::placed_order(account, from.unwrap_or(keys::LAST_PLACE));
+        let page = self.page(keys::of_account(keys::Table::PlacedOrders, account), &from, size, |_, id| {
+            Ok(Some(self.indexed_order(account, keys::decode_order_value(id)?)?).filter(&is_wanted))
+        })?;
+        Ok((page.records, page.next.map(|key| keys::decode_place(&key)).transpose()?.map(keys::inverted)))
+    }
+
+    /// Counts the unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders of an account.
+    /// `from` is the `next` of the previous page of this view.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn balance_page(&self, account: &AccountId, from: Option<Place>) -> Result<BalancePage, StorageError> {
+        let (mut orders, mut page) = (UnusedOrders::new(&self.records(), account, from), BalancePage::default());
+        for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {
+            let Some((issued, unused)) = orders.advance()? else { return Ok(BalancePage { next: None, ..page }) };
+            *page.unused.entry(unused.series).or_default() += u64::from(unused.stamps);
+            page.next = Some(issued);
+        }
+        Ok(page)
+    }
+}
+
+pub(in crate::storage::ledger) fn next_unused(
+    records: &Records<'_, impl ReadSource>,
+    account: &AccountId,
+    after: Option<Place>,
+) -> Result<Option<Order>, StorageError> {
+    let Some((_, unused)) = UnusedOrders::new(records, account, after).advance()? else { return Ok(None) };
+    let order = view::order(records, unused.order)?;
+    let order = order.filter(|order| order.account == *account && order.unused_stamps() == unused.stamps && unused.stamps > 0);
+    order.map(Some).ok_or_else(|| corrupt("index of issued orders", format_args!("differs from order {}", unused.order)))
+}
+
+pub(in crate::storage::ledger) fn account_stamping(
+    records: &Records<'_, impl ReadSource>,
+    account: &AccountId,
+    document: DocumentDigest,
+) -> Result<Option<Stamping>, StorageError> {
+    let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::account_stamping(account, document, place));
+    let Some(order) = records.range(start, end).read_first(|_, id| keys::decode_order_value(id))? else { return Ok(None) };
+    let stamping = view::stamping(records, order?, document)?;
+    stamping.map(Some).ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))
+}

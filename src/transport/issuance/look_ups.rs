@@ -1,0 +1,88 @@
+//! `GetOrder` and `GetPayment`. A record that the caller may not see is reported as unknown.
+
+use std::time::{Duration, Instant};
+
+use super::Issuance;
+use crate::domain::ledger::payment_ids;
+use crate::domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
+use crate::limits;
+use crate::proto::v1;
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::CodeBudget;
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::Rights;
+use crate::transport::wire::{self, validate};
+
+impl<N: LedgerNode> Issuance<N> {
+    pub(super) async fn order(
+        &self,
+        request: &v1::GetOrderRequest,
+        rights: Rights,
+        within: Duration,
+    ) -> Result<v1::GetOrderResponse, Failure> {
+        let (until, mut budget) = (Instant::now() + within, CodeBudget::per_response(&rights));
+        let (id, consistency) = (validate::order_id(&request.order_id)?, validate::consistency(request.consistency)?);
+        // Whoever may see an order may see its payments, as in `visible_payment`.
+        let look_up = move |view: &N::View| {
+            let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
+            let payments = N::indexed(view).map(|view| view.payments_of_order(id, limits::ORDER_PAYMENTS_SHOWN_MAX));
+            Ok(Some((order, payments.transpose()?.unwrap_or_default())))
+        };
+        let (mark, found) = self.handler.read(consistency, within, look_up).await?;
+        let Some((order, payments)) = found else {
+            let message = format!("no order {id} as of index {}", mark.read_index);
+            return Err(Failure::new(Reason::OrderUnknown, message)
+                .about("order", id.to_string())
+                .with("read_index", mark.read_index));
+        };
+        let codes = match order.serials() {
+            Some(range) => self.handler.range_with_codes(&range, until, &mut budget).await?.codes,
+            None => Vec::new(),
+        };
+        Ok(v1::GetOrderResponse {
+            mark: Some(mark),
+            order: Some(wire::order(&order, codes)),
+            payments: payments.payments.iter().map(with_refund).collect(),
+            has_more_payments: payments.has_more,
+        })
+    }
+
+    pub(super) async fn payment(
+        &self,
+        request: &v1::GetPaymentRequest,
+        rights: Rights,
+        within: Duration,
+    ) -> Result<v1::GetPaymentResponse, Failure> {
+        let name = validate::payment_name(&request.gateway, &request.payment_id)?;
+        let (asked, consistency) = (name.clone(), validate::consistency(request.consistency)?);
+        let look_up = move |view: &N::View| {
+            let Some(payment) = visible_payment(view, &asked, rights.caller())? else { return Ok(None) };
+            view.refund(&payment.name).map(|refund| Some((payment, refund)))
+        };
+        let (mark, found) = self.handler.read(consistency, within, look_up).await?;
+        let Some(found) = found else {
+            let message = format!("no payment {name} as of index {}", mark.read_index);
+            let failure = Failure::new(Reason::PaymentUnknown, message).about("payment", name.to_string());
+            return Err(failure.with("read_index", mark.read_index));
+        };
+        Ok(v1::GetPaymentResponse { mark: Some(mark), payment: Some(with_refund(&found)) })
+    }
+}
+
+fn with_refund((payment, refund): &(Payment, Option<Refund>)) -> v1::Payment {
+    wire::payment(payment, refund.as_ref().map(wire::refund))
+}
+
+/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
+/// orders.
+fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
+    let Some(payment) = payment_ids::find(view, name)? else { return Ok(None) };
+    let is_visible = match caller {
+        Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
+        Some(caller) if caller.role == Role::Portal => {
+            view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account))
+        }
+        _ => true,
+    };
+    Ok(is_visible.then_some(payment))
+}
