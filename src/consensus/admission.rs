@@ -122,7 +122,8 @@ fn is_confirmation(command: &Command) -> bool {
         | Command::CancelOrder { .. }
         | Command::VoidOrder { .. }
         | Command::VoidForSellerFault { .. }
-        | Command::StampDocument { .. } => false,
+        | Command::StampDocument { .. }
+        | Command::StampFromAccount { .. } => false,
     }
 }
 

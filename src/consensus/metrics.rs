@@ -78,7 +78,7 @@ impl Metrics {
                 Outcome::PaymentRecorded(_) => &self.replayed_payments,
                 Outcome::OrderCancelled => &self.replayed_cancellations,
                 Outcome::OrderVoided { .. } => &self.replayed_voids,
-                Outcome::DocumentStamped { .. } => &self.replayed_stampings,
+                Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => &self.replayed_stampings,
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
                 // Too rare for counters of their own.

@@ -174,7 +174,9 @@ impl Caller {
     pub fn may_give(&self, command: &Command) -> bool {
         match (self.role, command) {
             (_, Command::Attributed(_)) => false,
-            (Role::Portal, Command::PlaceOrder { account, .. }) => self.sees_account(account),
+            (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
+                self.sees_account(account)
+            }
             (
                 Role::Gateway,
                 Command::RecordPayment { payment, .. }

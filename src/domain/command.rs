@@ -89,6 +89,11 @@ pub enum Command {
     VoidForSellerFault {
         order: OrderId,
     },
+    /// Puts the account's oldest unused stamp on a document.
+    StampFromAccount {
+        account: AccountId,
+        document: DocumentDigest,
+    },
     /// A command for a drill's ledger. Build it with [`Self::in_drill`].
     Drill(Box<(DrillId, Self)>),
 }
@@ -154,7 +159,8 @@ impl Command {
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
             | Self::CorrectEntry { .. }
-            | Self::VoidForSellerFault { .. } => FeatureLevel::ONE,
+            | Self::VoidForSellerFault { .. }
+            | Self::StampFromAccount { .. } => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -1,7 +1,7 @@
 //! Result of a command: the reply, and the changes to the ledger.
 
 use super::drill::DrillId;
-use super::names::{LedgerTime, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
+use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
 use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
 use super::policy::Policy;
@@ -101,6 +101,12 @@ pub enum Outcome {
     Refused(Refusal),
     PaymentReversed(Box<ReversedPayment>),
     EntryCorrected(Box<Correction>),
+    /// `order` is the one that the stamp was taken from.
+    StampedFromAccount {
+        order: OrderId,
+        series: SeriesCode,
+        number: StampNumber,
+    },
 }
 
 /// Listed in order of precedence: the first that applies is returned.
@@ -156,6 +162,8 @@ pub enum Refusal {
     OrderStamped,
     #[error("all of the order's valid stamps are already used on documents")]
     OrderExhausted,
+    #[error("the account has no unused stamp")]
+    BalanceExhausted,
     #[error("the window for voiding the order has closed")]
     VoidWindowClosed,
     #[error("the amount differs from the refund due for this payment")]
@@ -203,6 +211,7 @@ impl Refusal {
             Self::OrderVoided => "ORDER_VOIDED",
             Self::OrderStamped => "ORDER_STAMPED",
             Self::OrderExhausted => "ORDER_EXHAUSTED",
+            Self::BalanceExhausted => "BALANCE_EXHAUSTED",
             Self::VoidWindowClosed => "VOID_WINDOW_CLOSED",
             Self::RefundAmountWrong => "REFUND_AMOUNT_WRONG",
             Self::PolicyVersionSkipped => "POLICY_VERSION_SKIPPED",
@@ -241,6 +250,7 @@ impl Refusal {
             Self::OrderVoided,
             Self::OrderStamped,
             Self::OrderExhausted,
+            Self::BalanceExhausted,
             Self::VoidWindowClosed,
             Self::RefundAmountWrong,
             Self::PolicyVersionSkipped,
@@ -271,6 +281,7 @@ impl Refusal {
             | Self::OrderUnknown
             | Self::RefundUnknown
             | Self::OrderNotIssued
+            | Self::BalanceExhausted
             | Self::VoidWindowClosed
             | Self::PolicyVersionSkipped
             | Self::PaymentUnknown

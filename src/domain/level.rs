@@ -13,7 +13,7 @@ impl FeatureLevel {
     /// The first release, which knows no levels. Every log starts here.
     pub const BASE: Self = Self(0);
     /// Holds the level itself in the log and the ledger. Has restores, callers, key rotation, fees,
-    /// payment aliases, reversals, corrections and drill ledgers.
+    /// payment aliases, reversals, corrections, drill ledgers and stamping from an account.
     pub const ONE: Self = Self(1);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::ONE;

@@ -21,6 +21,7 @@
 //! - **correction**: an entry that undoes a wrong payment or settlement.
 //! - **stamp**: one serial number. A **stamping** puts it on one document, which the ledger knows
 //!   by its digest.
+//! - **balance** of an account: the valid stamps of its orders that are on no document.
 //! - **policy**: the share that a voluntary void refunds, and the window in which a void is
 //!   allowed. The money that is not refunded is *held*.
 //! - **gap**: serial numbers that the history lost in a [restore] may have issued. They are never

@@ -171,8 +171,12 @@ methods! {
         cancel_order "CancelOrder" "unary";
         void_order "VoidOrder" "unary";
         stamp_document "StampDocument" "unary";
+        stamp_from_account "StampFromAccount" "unary";
         get_order "GetOrder" "unary";
         get_payment "GetPayment" "unary";
+        list_account_orders "ListAccountOrders" "unary";
+        get_balance "GetBalance" "unary";
+        get_stock "GetStock" "unary";
         verify_serial "VerifySerial" "unary";
         submit_batch "SubmitBatch" "unary";
         submit_stream "SubmitStream" "bidi_stream";

@@ -34,6 +34,7 @@ fn interleaved_ledgers_answer_as_if_each_were_alone() {
             let command = match log_index {
                 1..=3 => open("A24", 0, 9),
                 _ if rng.random_ratio(1, 20) => expire(2),
+                _ if rng.random_ratio(1, 10) => stamp_from("ani", rng.random_range(0..6)),
                 _ => any_command(&mut rng, &alone[which]),
             };
             let (now, directed) = (log_index * 20, command.clone().in_drill(drills[which]));

@@ -37,6 +37,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::OrderVoided,
         Refusal::OrderStamped,
         Refusal::OrderExhausted,
+        Refusal::BalanceExhausted,
         Refusal::VoidWindowClosed,
         Refusal::RefundAmountWrong,
         Refusal::PolicyVersionSkipped,
@@ -60,7 +61,7 @@ fn refusals() -> Vec<Refusal> {
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
             Refusal::ReversalReused { .. } | Refusal::CorrectionReused { .. } | Refusal::PaymentUnknown => {}
             Refusal::EntryUnknown | Refusal::PaymentReversed | Refusal::RefundSettled => {}
-            Refusal::ReversalTooLarge | Refusal::ReversalsFull => {}
+            Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::BalanceExhausted => {}
         }
     }
     all

@@ -116,6 +116,10 @@ pub(crate) fn stamp_document(order: u8, number: u8) -> Command {
     Command::StampDocument { order: order_id(order), document: document(number) }
 }
 
+pub(crate) fn stamp_from(account: &str, number: u8) -> Command {
+    Command::StampFromAccount { account: AccountId::new(account).expect("valid"), document: document(number) }
+}
+
 pub(crate) fn settle(payment: &str, amount_idr: u64, reference: &str) -> Command {
     let reference = SettlementReference::new(reference).expect("valid");
     Command::SettleRefund { payment: payment_name(payment), amount: Rupiah::from_idr(amount_idr), reference }

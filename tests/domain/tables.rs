@@ -8,7 +8,7 @@ use stampede::domain::series::{SerialRange, SeriesTerms};
 use stampede::domain::{Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah};
 use stampede::limits::{EXPIRE_ORDERS_MAX, SERIES_CAPACITY_MAX, STAMP_NUMBER_MAX, VOID_WINDOW_MS_DEFAULT};
 
-enum Expect {
+pub(crate) enum Expect {
     Done(Outcome),
     /// The answer of the row with this number, again.
     AnswerOf(u64),
@@ -19,7 +19,7 @@ use Expect::{AnswerOf, Done};
 type Row = (u64, Command, Expect);
 
 /// Plays the rows and checks every answer, and every invariant after each row.
-fn play(rows: Vec<Row>) -> MemoryLedger {
+pub(crate) fn play(rows: Vec<Row>) -> MemoryLedger {
     let mut ledger = MemoryLedger::default();
     let mut outcomes = Vec::new();
     for (number, (at, command, expect)) in (1..).zip(rows) {
@@ -49,15 +49,15 @@ fn play(rows: Vec<Row>) -> MemoryLedger {
     ledger
 }
 
-fn opened() -> Expect {
+pub(crate) fn opened() -> Expect {
     Done(Outcome::SeriesOpened)
 }
 
-fn placed(amount_idr: u64, expires_at: u64) -> Expect {
+pub(crate) fn placed(amount_idr: u64, expires_at: u64) -> Expect {
     Done(Outcome::OrderPlaced { amount: Rupiah::from_idr(amount_idr), expires_at: LedgerTime(expires_at) })
 }
 
-fn applied(first: u64, stamps: u32) -> Expect {
+pub(crate) fn applied(first: u64, stamps: u32) -> Expect {
     let serials = SerialRange { series: series_code("A24"), first: stamp(first), quantity: quantity(stamps) };
     Done(Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)))
 }
@@ -66,7 +66,7 @@ fn refund(reason: PaymentOutcome) -> Expect {
     Done(Outcome::PaymentRecorded(reason))
 }
 
-fn refused(refusal: Refusal) -> Expect {
+pub(crate) fn refused(refusal: Refusal) -> Expect {
     Done(Outcome::Refused(refusal))
 }
 
@@ -74,11 +74,11 @@ fn expired(count: u32) -> Expect {
     Done(Outcome::OrdersExpired { count })
 }
 
-fn voided(refund_idr: u64) -> Expect {
+pub(crate) fn voided(refund_idr: u64) -> Expect {
     Done(Outcome::OrderVoided { refund: Rupiah::from_idr(refund_idr) })
 }
 
-fn stamped(number: u64) -> Expect {
+pub(crate) fn stamped(number: u64) -> Expect {
     Done(Outcome::DocumentStamped { series: series_code("A24"), number: stamp(number) })
 }
 

@@ -8,8 +8,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
 use stampede::domain::{
-    Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay, Payment,
-    PaymentId, PaymentName, Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
+    AccountId, Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay,
+    Payment, PaymentId, PaymentName, Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping,
+    Totals,
 };
 use stampede::storage::audit::{Chain, Replay};
 use stampede::storage::digest::EncodedRecord;
@@ -416,6 +417,16 @@ impl LedgerView for SimView {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
         let Ok(found) = self.0.records.correction(entry);
+        Ok(found)
+    }
+
+    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+        let Ok(found) = self.0.records.next_unused(account, after);
+        Ok(found)
+    }
+
+    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+        let Ok(found) = self.0.records.account_stamping(account, document);
         Ok(found)
     }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede::domain::{
-    Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState, Outcome, Payment, PaymentName,
+    AccountId, Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState, Outcome, Payment, PaymentName,
     PaymentOutcome, Place, Reply, SerialRange, SeriesCode, SettlementReference, StampNumber, Undone,
 };
 
@@ -35,6 +35,7 @@ pub enum Id {
     Cancel(OrderId),
     Void(OrderId),
     Stamp(OrderId, DocumentDigest),
+    AccountStamp(AccountId, DocumentDigest),
     Settle(PaymentName),
     Policy(u32),
     Reverse(PaymentName, SettlementReference),
@@ -60,6 +61,7 @@ impl Id {
             Command::CancelOrder { order } => Some(Self::Cancel(*order)),
             Command::VoidOrder { order } => Some(Self::Void(*order)),
             Command::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
+            Command::StampFromAccount { account, document } => Some(Self::AccountStamp(account.clone(), *document)),
             Command::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
             Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
             Command::ExpireOrders { .. }
@@ -163,10 +165,11 @@ impl Oracle {
                     let attempts = state.attempts.remove(&freed(correction.payment.clone())).expect("it was acknowledged");
                     state.attempts.insert(Id::Corrected(correction.entry), attempts);
                 }
-                if let Outcome::DocumentStamped { series, number } = reply.outcome
-                    && let Command::StampDocument { order, document } = command
+                if let (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
+                | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) =
+                    (command, &reply.outcome)
                 {
-                    found.extend(state.stamped(*order, series, number, *document));
+                    found.extend(state.stamped(*order, *series, *number, *document));
                 }
             }
         }
@@ -344,7 +347,9 @@ impl State {
             }
         }
         for stamping in ledger.all_stampings() {
-            if !self.could_be(&Id::Stamp(stamping.order, stamping.document), |_| true) {
+            let by_account =
+                ledger.peek_order(stamping.order).map(|order| Id::AccountStamp(order.account.clone(), stamping.document));
+            if !by_account.iter().chain([&Id::Stamp(stamping.order, stamping.document)]).any(|id| self.could_be(id, |_| true)) {
                 found.push(("PhantomStamp", format!("n{node_id}: no client can have asked for {stamping:?}")));
             }
             found.extend(self.stamped(stamping.order, stamping.series, stamping.number, stamping.document));
@@ -433,6 +438,13 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
                 stamping.place == place && told == *outcome
             })
         }),
+        Command::StampFromAccount { account, document } => {
+            let is_own = |order| ledger.peek_order(order).is_some_and(|order| order.account == *account);
+            let first = ledger.all_stampings().filter(|it| it.document == *document && is_own(it.order)).min_by_key(|it| it.place);
+            Ok(first.is_some_and(|it| {
+                it.place == place && *outcome == Outcome::StampedFromAccount { order: it.order, series: it.series, number: it.number }
+            }))
+        }
         Command::SettleRefund { payment, amount, reference } => Ok(ledger.peek_refund(payment).is_some_and(|refund| {
             let settled = refund.settled.as_ref().map(|settled| (settled.place, &settled.reference));
             refund.amount == *amount && settled == Some((place, reference))
@@ -453,7 +465,7 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
 mod tests {
     use openraft::AsyncRuntime;
     use openraft_rt_sim::SimRuntime;
-    use stampede::domain::{AccountId, Change, LedgerTime, Quantity, Refusal, Rupiah, StampNumber};
+    use stampede::domain::{Change, LedgerTime, Quantity, Refusal, Rupiah, StampNumber};
 
     use super::*;
 

@@ -120,7 +120,7 @@ fn the_planted_bug_is_found_by_name() {
 }
 
 /// Events that must occur at least once over all seeds, or the test fails.
-const COVERED: [&str; 28] = [
+const COVERED: [&str; 29] = [
     "crashes",
     "clock jumps",
     "crashes while starting",
@@ -138,6 +138,7 @@ const COVERED: [&str; 28] = [
     "reads",
     "orders voided",
     "documents stamped",
+    "documents stamped from an account",
     "refunds settled",
     "policies set",
     "voids refused for a stamp",

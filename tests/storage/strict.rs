@@ -201,6 +201,11 @@ fn in_stamp_document(change: fn(&mut proto::StampDocument)) -> Option<String> {
     refusal(command_, change, |message| command(Kind::StampDocument(message.clone())))
 }
 
+fn in_stamp_from_account(change: fn(&mut proto::StampFromAccount)) -> Option<String> {
+    let stamp = proto::StampFromAccount { account_id: "portal-1".into(), document_sha256: vec![7; 32].into() };
+    refusal(stamp, change, |message| command(Kind::StampFromAccount(message.clone())))
+}
+
 fn in_settle_refund(change: fn(&mut proto::SettleRefund)) -> Option<String> {
     let (gateway, payment_id, reference) = ("midtrans".into(), "p1".into(), "transfer-1".into());
     let settle = proto::SettleRefund { gateway, payment_id, amount_idr: 20_000, reference };
@@ -299,6 +304,8 @@ fn invalid_command_is_corruption() {
         (refusal(proto::VoidOrder::default(), |_| {}, |message| command(Kind::VoidOrder(message.clone()))), "VoidOrder command: order_id must have 16 bytes, has 0"),
         (in_stamp_document(|c| c.order_id.clear()), "StampDocument command: order_id must have 16 bytes, has 0"),
         (in_stamp_document(|c| c.document_sha256 = vec![7; 31].into()), "StampDocument command: document_sha256 must have 32 bytes, has 31"),
+        (in_stamp_from_account(|c| c.account_id.clear()), "StampFromAccount command: account_id must have 1 to 64 characters, has 0"),
+        (in_stamp_from_account(|c| c.document_sha256.clear()), "StampFromAccount command: document_sha256 must have 32 bytes, has 0"),
         (in_settle_refund(|c| c.payment_id.clear()), "SettleRefund command: payment_id must have 1 to 64 characters, has 0"),
         (in_settle_refund(|c| c.amount_idr = 0), "SettleRefund command: amount_idr must be 1 to 1000000000000, is 0"),
         (in_settle_refund(|c| c.reference.clear()), "SettleRefund command: reference must have 1 to 64 characters, has 0"),

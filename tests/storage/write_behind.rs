@@ -1,20 +1,18 @@
-//! The ledger's write buffers and flushes, and its index of orders by account.
+//! The ledger's write buffers and flushes.
 
 use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede::domain::{AccountId, Change, Command, MemoryLedger, OrderId, Overlay, Quantity};
+use stampede::domain::{Change, MemoryLedger, Overlay};
 use stampede::proto::storage::{AuditRecord, OrderRecord, PaymentRecord};
 use stampede::storage::{CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, RocksLedger, apply_entry, codec};
 
 use crate::ledger::{assert_same_answers, contents};
-use crate::support::{
-    Dice, Twin, assert_sound, entries, entry, files_with, open_database, open_ledger, order_id, random_command, series_code,
-};
+use crate::support::{Dice, Twin, assert_sound, entries, entry, files_with, open_ledger, random_command};
 
 /// Its write buffer fills after a few entries.
-fn open_small(dir: &Path) -> RocksLedger {
+pub(crate) fn open_small(dir: &Path) -> RocksLedger {
     RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget(96 * 1024)).unwrap()
 }
 
@@ -80,49 +78,6 @@ async fn failed_flush_stops_the_ledger_and_keeps_the_last_one() {
     assert_eq!(ledger.apply(all[200..=200].to_vec()).await, Err(error));
     drop(ledger);
     assert_eq!(contents(&open_ledger(dir.path()).unwrap()), Twin::of(&all[..100]).ledger);
-}
-
-/// Each name is a prefix of the next, followed by a byte below or above the key's separator.
-const ACCOUNTS: [&str; 3] = ["shop", "shop.", "shop.0"];
-
-fn order_of_account(index: u64) -> CommittedEntry {
-    let account = AccountId::new(ACCOUNTS[(index % 3) as usize]).unwrap();
-    let order = Command::PlaceOrder {
-        order: order_id(index),
-        account,
-        series: series_code(index % 2),
-        quantity: Quantity::new(1).unwrap(),
-    };
-    entry(index, 1_000_000, vec![order])
-}
-
-fn assert_accounts_list_their_orders(ledger: &RocksLedger, end: u64) {
-    for (first, account) in (3..).zip(ACCOUNTS) {
-        let (mut listed, mut next) = (Vec::<OrderId>::new(), Some(Vec::new()));
-        while let Some(from) = next {
-            let page = ledger.view().account_orders_page(&AccountId::new(account).unwrap(), &from, 7, |_| true).unwrap();
-            listed.extend(page.records.iter().map(|order| order.id));
-            next = page.next;
-        }
-        assert_eq!(listed, (first..end).step_by(3).map(order_id).collect::<Vec<_>>());
-    }
-}
-
-#[tokio::test]
-async fn account_index_is_complete_after_an_upgrade_and_after_a_rollback() {
-    let (dir, mut twin) = (tempfile::tempdir().unwrap(), Twin::default());
-    let all: Vec<_> = entries(1, 3).into_iter().chain((3..300).map(order_of_account)).collect();
-    drop(open_ledger(dir.path()).unwrap());
-    for (released, upgraded) in [(0..100, 100..150), (150..280, 280..300)] {
-        let db = open_database(dir.path());
-        all[released].iter().for_each(|entry| twin.apply_as_released(&db, entry));
-        drop(db);
-        let (ledger, later) = (open_small(dir.path()), &all[upgraded.clone()]);
-        assert_accounts_list_their_orders(&ledger, upgraded.start as u64);
-        assert_eq!(ledger.apply(later.to_vec()).await.unwrap(), twin.apply(later));
-        assert_accounts_list_their_orders(&ledger, upgraded.end as u64);
-        assert_sound(&ledger);
-    }
 }
 
 #[test]

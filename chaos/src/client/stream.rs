@@ -315,6 +315,9 @@ pub(super) fn outcome(result: Option<CommandResult>) -> Outcome {
         Some(command_result::Result::CancelOrder(response)) => convert::cancelled(response),
         Some(command_result::Result::VoidOrder(response)) => convert::voided(response),
         Some(command_result::Result::StampDocument(response)) => convert::stamped(response),
+        Some(command_result::Result::StampFromAccount(_)) => {
+            Outcome::Unknown { why: "the batch was answered with the result of a command that no drill sends".into() }
+        }
         Some(command_result::Result::Error(error)) => classify::outcome_of_command(&error),
         None => Outcome::Unknown { why: "the batch was answered without a result for this command".into() },
     }

@@ -21,6 +21,7 @@ mod set_policy;
 mod settle_refund;
 mod skip_serials;
 mod stamp_document;
+mod stamp_from_account;
 mod void_order;
 
 use super::command::Command;
@@ -79,6 +80,7 @@ pub fn apply_at_level<V: LedgerView>(
         Command::VoidOrder { order } => void_order::decide(view, step, *order, RefundReason::Void),
         Command::VoidForSellerFault { order } => void_order::decide(view, step, *order, RefundReason::SellerFault),
         Command::StampDocument { order, document } => stamp_document::decide(view, step, *order, *document),
+        Command::StampFromAccount { account, document } => stamp_from_account::decide(view, step, account, *document),
         Command::SettleRefund { payment, amount, reference } => settle_refund::decide(view, step, payment, *amount, reference),
         Command::SetPolicy(terms) => set_policy::decide(view, step, *terms),
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),

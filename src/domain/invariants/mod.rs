@@ -4,11 +4,13 @@
 //! Only [`contradictions`] uses the stored totals instead. Five predicates compare two states
 //! ([`order_transition_is_valid`], [`payment_never_changed`], [`refund_only_settled`],
 //! [`stamping_never_changed`], [`policy_never_changed`]). The rest check one state, and
-//! [`violations`] runs them all. [`violations_in`] does so for any [`Tables`], in bounded memory.
+//! [`violations`] runs them all. [`violations_in`] runs those on records for any [`Tables`], in
+//! bounded memory.
 //!
 //! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
 //! responses, are checked by the drills.
 
+mod accounts;
 mod findings;
 mod money;
 mod payments;
@@ -23,6 +25,7 @@ mod tables;
 mod totals;
 mod transitions;
 
+pub use accounts::account_indexes_match_records;
 pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
 pub use payments::payment_never_changed;
 pub use refunds::{issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive, refund_only_settled};
@@ -36,7 +39,7 @@ pub use totals::totals_match_records;
 pub use transitions::order_transition_is_valid;
 
 use super::ledger::MemoryLedger;
-use super::names::{DocumentDigest, OrderId, PaymentName, SeriesCode};
+use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, SeriesCode};
 
 #[doc(hidden)]
 pub use crate::aliases::domain_invariants::*;
@@ -88,18 +91,22 @@ pub enum Violation {
     RefundChanged { payment: PaymentName, changed: &'static str },
     #[error("the stamp of order {order} on document {document} {changed}")]
     StampingChanged { order: OrderId, document: DocumentDigest, changed: &'static str },
+    #[error("the index of {index} differs from the records of account {account}")]
+    IndexWrong { account: AccountId, index: &'static str },
 }
 
 /// Runs every single-state predicate, on each drill ledger too. Empty if all hold.
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
     let Ok(mut found) = violations_in(ledger, usize::MAX);
+    let Ok(of_indexes) = account_indexes_match_records(ledger, ledger);
+    found.extend(of_indexes);
     found.extend(ledger.all_drills().flat_map(|(_, drill)| violations(drill)));
     found
 }
 
-/// Runs every single-state predicate on one ledger, and returns the first `kept_max` violations of
-/// each.
+/// Runs every single-state predicate on one ledger's records, and returns the first `kept_max`
+/// violations of each.
 ///
 /// # Errors
 /// The ledger could not be read.

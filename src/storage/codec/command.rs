@@ -50,6 +50,10 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             order_id: order_id_bytes(*order),
             document_sha256: document_bytes(*document),
         }),
+        Command::StampFromAccount { account, document } => Kind::StampFromAccount(proto::StampFromAccount {
+            account_id: account.as_str().to_owned(),
+            document_sha256: document_bytes(*document),
+        }),
         Command::SettleRefund { payment, amount, reference } => Kind::SettleRefund(proto::SettleRefund {
             gateway: payment.gateway.as_str().to_owned(),
             payment_id: payment.payment_id.as_str().to_owned(),
@@ -117,6 +121,11 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             let what = "StampDocument command";
             let document = document(what, &command.document_sha256)?;
             Ok(Command::StampDocument { order: order_id(what, &command.order_id)?, document })
+        }
+        Kind::StampFromAccount(command) => {
+            let what = "StampFromAccount command";
+            let account = checked(what, "account_id", AccountId::new(&command.account_id))?;
+            Ok(Command::StampFromAccount { account, document: document(what, &command.document_sha256)? })
         }
         Kind::SettleRefund(command) => {
             let what = "SettleRefund command";

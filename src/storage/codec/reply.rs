@@ -3,7 +3,7 @@
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::fields::Fields;
 use super::payment::{reversed_from_proto, reversed_to_proto};
-use super::{checked, corrupt, place, place_to_proto, required, serial_range};
+use super::{checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range};
 use crate::domain::{
     LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange, SeriesCode, StampNumber,
 };
@@ -28,6 +28,11 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::DocumentStamped { series, number } => {
             Kind::DocumentStamped(proto::DocumentStamped { series_code: series.as_str().to_owned(), number: number.get() })
         }
+        Outcome::StampedFromAccount { order, series, number } => Kind::StampedFromAccount(proto::StampedFromAccount {
+            order_id: order_id_bytes(*order),
+            series_code: series.as_str().to_owned(),
+            number: number.get(),
+        }),
         Outcome::RefundSettled => Kind::RefundSettled(proto::RefundSettled {}),
         Outcome::PolicySet => Kind::PolicySet(proto::PolicySet {}),
         Outcome::OrdersExpired { count } => Kind::OrdersExpired(proto::OrdersExpired { count: *count }),
@@ -90,6 +95,11 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::OrderCancelled(_) => Outcome::OrderCancelled,
         Kind::OrderVoided(voided) => Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) },
         Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
+            series: checked(WHAT, "series_code", SeriesCode::new(&stamped.series_code))?,
+            number: checked(WHAT, "number", StampNumber::new(stamped.number))?,
+        },
+        Kind::StampedFromAccount(stamped) => Outcome::StampedFromAccount {
+            order: order_id(WHAT, &stamped.order_id)?,
             series: checked(WHAT, "series_code", SeriesCode::new(&stamped.series_code))?,
             number: checked(WHAT, "number", StampNumber::new(stamped.number))?,
         },
@@ -238,7 +248,8 @@ mod tests {
             Some(Refusal::OrderExpired) => Refusal::OrderVoided,
             Some(Refusal::OrderVoided) => Refusal::OrderStamped,
             Some(Refusal::OrderStamped) => Refusal::OrderExhausted,
-            Some(Refusal::OrderExhausted) => Refusal::VoidWindowClosed,
+            Some(Refusal::OrderExhausted) => Refusal::BalanceExhausted,
+            Some(Refusal::BalanceExhausted) => Refusal::VoidWindowClosed,
             Some(Refusal::VoidWindowClosed) => Refusal::RefundAmountWrong,
             Some(Refusal::RefundAmountWrong) => Refusal::PolicyVersionSkipped,
             Some(Refusal::PolicyVersionSkipped) => Refusal::PaymentUnknown,
@@ -280,7 +291,10 @@ mod tests {
                 series: SeriesCode::new("A24").expect("three of base 32"),
                 number: StampNumber::new(7).expect("in range"),
             },
-            Some(Outcome::DocumentStamped { .. }) => Outcome::RefundSettled,
+            Some(&Outcome::DocumentStamped { series, number }) => {
+                Outcome::StampedFromAccount { order: crate::domain::OrderId::from_bytes([3; 16]), series, number }
+            }
+            Some(Outcome::StampedFromAccount { .. }) => Outcome::RefundSettled,
             Some(Outcome::RefundSettled) => Outcome::PolicySet,
             Some(Outcome::PolicySet) => Outcome::OrdersExpired { count: 5 },
             Some(Outcome::OrdersExpired { .. }) => Outcome::RestoreRecorded,

@@ -55,7 +55,8 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event
         (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
             order_voided(*order, *refund)
         }
-        (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number }) => {
+        (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
+        | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) => {
             Event::DocumentStamped(admin::DocumentStamped {
                 order_id: order.to_string(),
                 document_sha256: document.as_bytes().to_vec(),

@@ -48,7 +48,7 @@ impl CallKind {
     pub(crate) fn from_method(method: &str) -> Self {
         match method {
             "RecordPayment" => Self::Confirmation,
-            "CancelOrder" | "VoidOrder" | "StampDocument" => Self::Stamping,
+            "CancelOrder" | "VoidOrder" | "StampDocument" | "StampFromAccount" => Self::Stamping,
             "PlaceOrder" => Self::NewOrder,
             "SubmitBatch" => Self::Batch,
             "SubmitStream" => Self::Stream,

@@ -111,6 +111,7 @@ reasons! {
     OrderVoided "ORDER_VOIDED" FailedPrecondition None;
     OrderStamped "ORDER_STAMPED" FailedPrecondition None;
     OrderExhausted "ORDER_EXHAUSTED" FailedPrecondition None;
+    BalanceExhausted "BALANCE_EXHAUSTED" FailedPrecondition None;
     VoidWindowClosed "VOID_WINDOW_CLOSED" FailedPrecondition None;
     RefundAmountWrong "REFUND_AMOUNT_WRONG" FailedPrecondition None;
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" FailedPrecondition None;
@@ -244,6 +245,7 @@ impl Failure {
             Refusal::OrderVoided => Reason::OrderVoided,
             Refusal::OrderStamped => Reason::OrderStamped,
             Refusal::OrderExhausted => Reason::OrderExhausted,
+            Refusal::BalanceExhausted => Reason::BalanceExhausted,
             Refusal::VoidWindowClosed => Reason::VoidWindowClosed,
             Refusal::RefundAmountWrong => Reason::RefundAmountWrong,
             Refusal::PolicyVersionSkipped => Reason::PolicyVersionSkipped,
@@ -442,6 +444,7 @@ mod tests {
             Refusal::OrderVoided,
             Refusal::OrderStamped,
             Refusal::OrderExhausted,
+            Refusal::BalanceExhausted,
             Refusal::VoidWindowClosed,
             Refusal::RefundAmountWrong,
             Refusal::PolicyVersionSkipped,

@@ -13,7 +13,9 @@ use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
 use crate::domain::serial_code::{self, SerialKey};
 use crate::domain::serial_keys::KeyRing;
-use crate::domain::{Command, DrillId, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, StampNumber};
+use crate::domain::{
+    Command, DrillId, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, SeriesCode, StampNumber,
+};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -258,14 +260,19 @@ impl<N: LedgerNode> Handler<N> {
             Outcome::OrderVoided { refund } => {
                 Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse { receipt: Some(receipt), refund_idr: wire::idr(refund) }))
             }
-            Outcome::DocumentStamped { series, number } => {
-                // The command took effect, even if the code cannot be returned.
-                let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
-                Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
+            Outcome::DocumentStamped { series, number } => Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
+                receipt: Some(receipt),
+                series_code: series.to_string(),
+                number: number.get(),
+                code: self.code_of_stamping(series, number, receipt, deadline).await?,
+            })),
+            Outcome::StampedFromAccount { order, series, number } => {
+                Ok(CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
                     receipt: Some(receipt),
+                    order_id: order.to_string(),
                     series_code: series.to_string(),
                     number: number.get(),
-                    code: serial_code::encode(key, series, number).as_str().to_owned(),
+                    code: self.code_of_stamping(series, number, receipt, deadline).await?,
                 }))
             }
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
@@ -279,6 +286,18 @@ impl<N: LedgerNode> Handler<N> {
             | Outcome::EntryCorrected(_)
             | Outcome::PolicySet => Err(unexpected_reply()),
         }
+    }
+
+    async fn code_of_stamping(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+        receipt: v1::Receipt,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
+        // The command took effect, even if the code cannot be returned.
+        let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
+        Ok(serial_code::encode(key, series, number).as_str().to_owned())
     }
 
     /// Converts a range with its serial codes, or without them if they do not all fit the response.
@@ -342,7 +361,7 @@ impl<N: LedgerNode> Handler<N> {
         self.await_read(deadline, self.inner.reads.run(look_up)).await
     }
 
-    /// Like [`Self::look_up`], for a page of history, which must not delay point reads.
+    /// Like [`Self::look_up`], for a page of history or of a list, which must not delay point reads.
     pub(super) async fn look_up_page<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,

@@ -3,6 +3,7 @@
 //! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
 //! all go through [`Handler`].
 
+mod accounts;
 mod look_ups;
 pub(super) mod stamps;
 mod stream;
@@ -134,6 +135,24 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .await
     }
 
+    async fn stamp_from_account(
+        &self,
+        request: Request<v1::StampFromAccountRequest>,
+    ) -> Result<Response<v1::StampFromAccountResponse>, Status> {
+        self.calls
+            .stamp_from_account
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let command = validate::stamp_from_account(request.get_ref()).map_err(Failure::from)?;
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
+                    Ok(CommandResponse::StampFromAccount(response)) => Ok(Response::new(response)),
+                    Ok(_) => Err(unexpected_reply()),
+                    Err(failure) => Err(failure.about("account", &request.get_ref().account_id).status()),
+                }
+            })
+            .await
+    }
+
     async fn get_order(&self, request: Request<v1::GetOrderRequest>) -> Result<Response<v1::GetOrderResponse>, Status> {
         let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
         self.calls.get_order.count(async { Ok(Response::new(self.order(request.get_ref(), rights, within).await?)) }).await
@@ -142,6 +161,25 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     async fn get_payment(&self, request: Request<v1::GetPaymentRequest>) -> Result<Response<v1::GetPaymentResponse>, Status> {
         let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
         self.calls.get_payment.count(async { Ok(Response::new(self.payment(request.get_ref(), rights, within).await?)) }).await
+    }
+
+    async fn list_account_orders(
+        &self,
+        request: Request<v1::ListAccountOrdersRequest>,
+    ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let listed = async { Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?)) };
+        self.calls.list_account_orders.count(listed).await
+    }
+
+    async fn get_balance(&self, request: Request<v1::GetBalanceRequest>) -> Result<Response<v1::GetBalanceResponse>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        self.calls.get_balance.count(async { Ok(Response::new(self.balance(request.get_ref(), &rights, within).await?)) }).await
+    }
+
+    async fn get_stock(&self, request: Request<v1::GetStockRequest>) -> Result<Response<v1::GetStockResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        self.calls.get_stock.count(async { Ok(Response::new(self.stock(*request.get_ref(), within).await?)) }).await
     }
 
     async fn verify_serial(

@@ -46,6 +46,19 @@ impl Rights {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_account(account))
     }
 
+    /// Checks a read of a whole account. The denial depends on the id alone, so it reveals nothing.
+    ///
+    /// # Errors
+    /// `NOT_PERMITTED`.
+    pub(crate) fn check_account(&self, account: &AccountId) -> Result<(), Failure> {
+        match &self.0 {
+            Some(Identified { caller, from, denials, .. }) if !caller.sees_account(account) => {
+                Err(denials.deny(Denial::NotPermitted, *from, format!("{caller} may read only {}", own_accounts(caller))))
+            }
+            _ => Ok(()),
+        }
+    }
+
     pub(crate) fn sees_codes(&self) -> bool {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_codes())
     }
@@ -58,14 +71,10 @@ impl Rights {
         let Some(Identified { caller, drill, from, ledger, denials }) = &self.0 else { return Ok(command) };
         // The handler directs the command to its drill, and the ledger checks the caller again.
         if drill.is_none() && !caller.may_give(&command) {
-            let what = match (caller.role, &command, caller.accounts()) {
-                (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => {
-                    format!("order only for accounts that start with {prefix}")
-                }
-                (Role::Portal, Command::PlaceOrder { .. }, None) => {
-                    format!("order only for accounts that start with {}.", caller.name())
-                }
-                (Role::Gateway, ..) => format!("only record payments of the gateway {}", caller.name()),
+            let what = match (caller.role, &command) {
+                (Role::Portal, Command::PlaceOrder { .. }) => format!("order only for {}", own_accounts(caller)),
+                (Role::Portal, Command::StampFromAccount { .. }) => format!("stamp only from {}", own_accounts(caller)),
+                (Role::Gateway, _) => format!("only record payments of the gateway {}", caller.name()),
                 _ => "not give this command".to_owned(),
             };
             return Err(denials.deny(Denial::NotPermitted, *from, format!("{caller} may {what}")));
@@ -77,5 +86,12 @@ impl Rights {
         } else {
             command
         })
+    }
+}
+
+fn own_accounts(portal: &Caller) -> String {
+    match portal.accounts() {
+        Some(prefix) => format!("accounts that start with {prefix}"),
+        None => format!("accounts that start with {}.", portal.name()),
     }
 }

@@ -36,7 +36,7 @@ impl Period {
     }
 }
 
-fn matches_any<T: PartialEq>(wanted: &[T], one: T) -> bool {
+pub(crate) fn matches_any<T: PartialEq>(wanted: &[T], one: T) -> bool {
     wanted.is_empty() || wanted.contains(&one)
 }
 

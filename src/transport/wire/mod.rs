@@ -203,6 +203,16 @@ pub fn series(series: &Series) -> admin::Series {
 }
 
 #[must_use]
+pub fn series_stock(series: &Series) -> v1::SeriesStock {
+    v1::SeriesStock {
+        series_code: series.code.as_str().to_owned(),
+        free: series.free(),
+        face_value_idr: idr(series.face_value),
+        payment_window_ms: ms(series.payment_window_ms),
+    }
+}
+
+#[must_use]
 pub const fn serial_gap(gap: SerialGap) -> admin::SerialGap {
     admin::SerialGap { first_number: gap.first, end_number: gap.end }
 }
@@ -281,6 +291,10 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::VoidOrder { order } => Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() }),
         Command::StampDocument { order, document } => Logged::StampDocument(v1::StampDocumentRequest {
             order_id: order.to_string(),
+            document_sha256: document.as_bytes().to_vec(),
+        }),
+        Command::StampFromAccount { account, document } => Logged::StampFromAccount(v1::StampFromAccountRequest {
+            account_id: account.as_str().to_owned(),
             document_sha256: document.as_bytes().to_vec(),
         }),
         Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(admin::SettleRefundRequest {

@@ -137,6 +137,13 @@ pub fn stamp_document(request: &v1::StampDocumentRequest) -> Result<Command, Bad
     })
 }
 
+pub fn stamp_from_account(request: &v1::StampFromAccountRequest) -> Result<Command, BadField> {
+    Ok(Command::StampFromAccount {
+        account: new_account_id(&request.account_id)?,
+        document: DocumentDigest::new(&request.document_sha256).field("document_sha256")?,
+    })
+}
+
 /// Parses the optional document digest of a verification request.
 pub fn optional_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
     if bytes.is_empty() {
@@ -154,14 +161,19 @@ pub fn order_id(text: &str) -> Result<OrderId, BadField> {
     OrderId::parse(text).field("order_id")
 }
 
+pub fn account_id(text: &str) -> Result<AccountId, BadField> {
+    AccountId::new(text).field("account_id")
+}
+
 fn new_order_id(text: &str) -> Result<OrderId, BadField> {
     let limit = Limit::Text("must not be a UUID of version 8: those are reserved for orders of other systems");
     let order = order_id(text)?;
     if is_reserved_order_id(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
 }
 
-/// Rejects ids that look like personal numbers, which must not enter a permanent ledger. Only new
-/// orders are checked, so existing log entries stay readable.
+/// Rejects ids that look like personal numbers, which must not enter a permanent ledger. Even a
+/// refused command stays in the audit trail. Only new writes are checked, so existing log entries
+/// stay readable.
 fn new_account_id(text: &str) -> Result<AccountId, BadField> {
     /// Phone numbers have at least 10 digits, and identity and tax numbers have 16. Longer ids are
     /// not personal numbers, and a UUID may have no letters either.
@@ -169,7 +181,7 @@ fn new_account_id(text: &str) -> Result<AccountId, BadField> {
     let limit = Limit::Text(
         "must not be 10 to 16 digits without a letter: that may be a phone or identity number (if it is not, prefix it with a letter)",
     );
-    let account = AccountId::new(text).field("account_id")?;
+    let account = account_id(text)?;
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     let has_letter = text.bytes().any(|byte| byte.is_ascii_alphabetic());
     if !has_letter && PERSONAL_DIGITS.contains(&digits) { Err(BadField { field: "account_id", limit }) } else { Ok(account) }
@@ -209,6 +221,7 @@ pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Fai
         Some(Kind::CancelOrder(request)) => ("cancel_order", cancel_order(request)),
         Some(Kind::VoidOrder(request)) => ("void_order", void_order(request)),
         Some(Kind::StampDocument(request)) => ("stamp_document", stamp_document(request)),
+        Some(Kind::StampFromAccount(request)) => ("stamp_from_account", stamp_from_account(request)),
         None => return Err(Failure::invalid(format!("commands[{index}].command"), "must be set")),
     };
     parsed.map_err(|bad| bad.under(&format!("commands[{index}].{name}.")))
@@ -286,9 +299,13 @@ fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'stati
     Ok(states)
 }
 
+pub fn order_states(asked: &[i32]) -> Result<Vec<v1::OrderState>, BadField> {
+    states(asked, "must be OrderState values other than UNSPECIFIED")
+}
+
 pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, BadField> {
     Ok(OrderFilter {
-        states: states(&request.states, "must be OrderState values other than UNSPECIFIED")?,
+        states: order_states(&request.states)?,
         account: optional(&request.account_id, AccountId::new).field("account_id")?,
         placed: period(request.placed_from_ms, request.placed_until_ms, ["placed_from_ms", "placed_until_ms"])?,
     })
@@ -304,7 +321,7 @@ pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFil
     })
 }
 
-/// Parses a page token into the log position after which to continue. `None` is the first page.
+/// Parses a page token into the log position from which a list continues. `None` is the first page.
 pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
     if token.is_empty() {
         return Ok(None);

@@ -125,7 +125,7 @@ impl Workload {
         let quantity = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=5));
         let place = |quantity| Command::PlaceOrder {
             order,
-            account: AccountId::new("portal-1").expect("plain"),
+            account: reseller_of(order).unwrap_or_else(|| AccountId::new("portal-1").expect("plain")),
             series,
             quantity: Quantity::new(quantity).expect("in range"),
         };
@@ -240,13 +240,20 @@ impl Workload {
 
     /// A document or two, and one of them again.
     async fn stamp(&self, order: OrderId) {
+        let document = |number| DocumentDigest::from_bytes([number; 32]);
+        let reseller = || reseller_of(order).filter(|_| self.has_level_one());
         let documents = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=6));
         for number in 0..documents {
-            let document = DocumentDigest::from_bytes([number; 32]);
-            self.call_with_retries(Command::StampDocument { order, document }).await;
+            // A reseller's other orders race for the same stamps, and now and then for one document.
+            let command = match reseller().filter(|_| number % 2 == 1) {
+                Some(account) => Command::StampFromAccount { account, document: document(number + order.as_bytes()[1] % 32) },
+                None => Command::StampDocument { order, document: document(number) },
+            };
+            self.call_with_retries(command).await;
         }
         if self.one_in(2) {
-            self.call_with_retries(Command::StampDocument { order, document: DocumentDigest::from_bytes([0; 32]) }).await;
+            let (document, again) = (document(0), Command::StampDocument { order, document: document(0) });
+            self.call_with_retries(reseller().map_or(again, |account| Command::StampFromAccount { account, document })).await;
         }
     }
 
@@ -317,6 +324,7 @@ impl Workload {
         self.world.count(match outcome {
             Outcome::OrderVoided { .. } => "orders voided",
             Outcome::DocumentStamped { .. } => "documents stamped",
+            Outcome::StampedFromAccount { .. } => "documents stamped from an account",
             Outcome::RefundSettled => "refunds settled",
             Outcome::PolicySet => "policies set",
             Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => "refunds paid by a reversal",
@@ -408,6 +416,11 @@ impl Workload {
         }
         Intent::Forget
     }
+}
+
+/// One order in four belongs to a reseller, which also stamps without naming an order.
+fn reseller_of(order: OrderId) -> Option<AccountId> {
+    order.as_bytes()[0].is_multiple_of(4).then(|| AccountId::new("reseller").expect("plain"))
 }
 
 fn payment_of(order: OrderId, which: &str) -> PaymentName {

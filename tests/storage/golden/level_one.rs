@@ -1,12 +1,13 @@
 //! Samples of what only feature level 1 stores: the level, restores, key rotations, callers,
-//! keys, fees, reversals, corrections and drill ledgers.
+//! keys, fees, reversals, corrections, drill ledgers and stamping from an account.
 
 use stampede::domain::caller::{Caller, Credential, Role, ShortText};
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
-    Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails,
-    Place, Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
+    AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
+    PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber,
+    Totals, apply,
 };
 use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
@@ -15,7 +16,7 @@ use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
-use crate::support::{open_series, order_id, payment_name, place_order, record_payment, series_code, settle_refund};
+use crate::support::{document, open_series, order_id, payment_name, place_order, record_payment, series_code, settle_refund};
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = vec![
@@ -35,7 +36,29 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.push(("audit of a drill", codec::encode_audit_record(&of_drill())));
     let in_drill = Change::Series(series()).in_drill(DrillId::new(7).unwrap());
     all.push(("key of a drill's series", EncodedRecord::of(&in_drill).key));
+    all.push(("audit of a stamp from an account", codec::encode_audit_record(&from_account())));
     all
+}
+
+fn from_account() -> AuditRecord {
+    let command = Command::StampFromAccount { account: AccountId::new("portal-1").unwrap(), document: document(9) };
+    let number = StampNumber::new(1_040).unwrap();
+    let outcomes = [
+        Outcome::Refused(Refusal::BalanceExhausted),
+        Outcome::StampedFromAccount { order: order_id(2), series: series_code(1), number },
+    ];
+    let audited = |outcome| AuditedCommand {
+        command: command.clone(),
+        reply: Reply { place: place(12), replayed: false, outcome },
+        expired: Vec::new(),
+    };
+    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone(); 2]);
+    audit_record(AuditBody::Commands { batch, commands: outcomes.map(audited).into(), cluster: None })
+}
+
+#[test]
+fn stamp_from_an_account_round_trips() {
+    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&from_account())).unwrap(), from_account());
 }
 
 fn of_drill() -> AuditRecord {

@@ -59,6 +59,7 @@ fn transient_refusal_after_an_unknown_attempt_is_unknown() {
             (Refusal::OrderVoided, false),
             (Refusal::OrderStamped, false),
             (Refusal::OrderExhausted, false),
+            (Refusal::BalanceExhausted, true),
             (Refusal::RefundAmountWrong, false),
         ] {
             let refused = || ScriptedOutcome::Done(Outcome::Refused(refusal));

@@ -161,6 +161,9 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "order_id": order.to_string(),
             "document_sha256": document.to_string(),
         }),
+        Command::StampFromAccount { account, document } => {
+            json!({"command": "STAMP_FROM_ACCOUNT", "account_id": account.as_str(), "document_sha256": document.to_string()})
+        }
         Command::SettleRefund { payment, amount, reference } => json!({
             "command": "SETTLE_REFUND",
             "payment": payment.to_string(),
@@ -207,6 +210,9 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
         Outcome::OrderVoided { refund } => ("ORDER_VOIDED", json!({"refund_due_idr": refund.as_idr()})),
         Outcome::DocumentStamped { series, number } => {
             ("DOCUMENT_STAMPED", json!({"series": series.as_str(), "number": number.get()}))
+        }
+        Outcome::StampedFromAccount { order, series, number } => {
+            ("DOCUMENT_STAMPED", json!({"order_id": order.to_string(), "series": series.as_str(), "number": number.get()}))
         }
         Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
         Outcome::PaymentReversed(reversed) => ("REVERSAL_RECORDED", money::reversed(reversed)),

@@ -83,7 +83,7 @@ fn about_money(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("ORDER_STAMPED" | "VOID_WINDOW_CLOSED", _) => {
             (Code::Failed, "the order can no longer be voided; its stamps remain valid")
         }
-        ("ORDER_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
+        ("ORDER_EXHAUSTED" | "BALANCE_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
         ("POLICY_VERSION_REUSED" | "POLICY_VERSION_SKIPPED", _) => {
             (Code::Failed, "another operator may have changed the policy; check `stampede settings get`")
         }

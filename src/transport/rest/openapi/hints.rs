@@ -13,7 +13,7 @@ const REQUIRED: [&str; 9] =
     ["order_id", "account_id", "series_code", "quantity", "gateway", "payment_id", "amount_idr", "document_sha256", "commands"];
 
 pub(super) fn is_required(field: &FieldDescriptor) -> bool {
-    REQUIRED.contains(&field.name()) && field.full_name() != "stampede.v1.StampFromAccountRequest.series_code"
+    REQUIRED.contains(&field.name())
 }
 
 /// Returns the keywords to add to the schema of a field's type.

@@ -1,12 +1,15 @@
 //! API calls after issuance: voids, document stamps, refunds and the policy.
 
+mod accounts;
+mod order_payments;
+
 use stampede::proto::admin::{GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest};
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
 use stampede::proto::v1::command_result::Result as CommandResponse;
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 
-use crate::support::{TestNode, effect, info, start_with_series};
+use crate::support::{TEST_TIMEOUT, TestNode, effect, info, start_with_series};
 
 fn id(number: u32) -> String {
     format!("0192f0c1-2345-7abc-8def-{number:012}")
@@ -39,6 +42,43 @@ fn stamp(order: u32, document: u8) -> v1::StampDocumentRequest {
 fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundRequest {
     let (gateway, payment_id) = ("midtrans".into(), payment.into());
     SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.into() }
+}
+
+fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
+    Command::PlaceOrder(v1::PlaceOrderRequest {
+        order_id: id(order),
+        account_id: account.into(),
+        series_code: series.into(),
+        quantity,
+    })
+}
+
+fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
+    let (gateway, payment_id) = ("midtrans".into(), format!("p-{payment}"));
+    Command::RecordPayment(v1::RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id: id(order),
+        amount_idr,
+        ..Default::default()
+    })
+}
+
+/// Submits the commands in as few batches as possible.
+async fn submit_all(node: &mut TestNode, commands: impl IntoIterator<Item = Command>) -> Vec<CommandResponse> {
+    let (commands, mut results) = (Vec::from_iter(commands), Vec::new());
+    for batch in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
+        let commands = batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
+        let response = node.client.submit_batch(patiently(v1::SubmitBatchRequest { batch_id: 1, commands })).await.unwrap();
+        results.extend(response.into_inner().results.into_iter().map(|result| result.result.unwrap()));
+    }
+    results
+}
+
+fn patiently<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.set_timeout(TEST_TIMEOUT);
+    request
 }
 
 fn code_reason_effect(status: &Status) -> (Code, String, String) {

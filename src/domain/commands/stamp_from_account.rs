@@ -1,0 +1,30 @@
+//! `StampFromAccount`: puts an account's oldest unused stamp on a document. That is the next stamp
+//! of the order that was issued first, among those that have one left.
+//!
+//! The account and the document identify the request. If any order of the account has stamped the
+//! document, by this command or by `StampDocument`, the reply is the earliest such stamp. A used
+//! stamp is never voided, so that reply stays true.
+
+use super::Step;
+use super::stamp_document::use_next_stamp;
+use crate::domain::decision::{Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{AccountId, DocumentDigest};
+use crate::domain::stamping::Stamping;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    account: &AccountId,
+    document: DocumentDigest,
+) -> Result<Decision, V::Error> {
+    let outcome = |Stamping { order, series, number, .. }| Outcome::StampedFromAccount { order, series, number };
+    if let Some(earlier) = view.account_stamping(account, document)? {
+        return Ok(Decision::replayed(earlier.place, outcome(earlier)));
+    }
+    let Some(order) = view.next_unused(account, None)? else {
+        return Ok(Decision::refused(step.place, Refusal::BalanceExhausted));
+    };
+    let (stamping, changes) = use_next_stamp(view, step, order, document)?;
+    Ok(Decision::done(step.place, outcome(stamping), changes))
+}

@@ -1,0 +1,70 @@
+//! Invariants of the indexes by account: they give the answers that the records give.
+//!
+//! The state digest does not cover indexes, but `StampFromAccount` decides by them.
+
+use std::collections::BTreeMap;
+
+use super::Violation;
+use crate::domain::ledger::{LedgerView, MemoryLedger};
+use crate::domain::{AccountId, DocumentDigest, OrderId, Place, Stamping};
+
+/// Compares the look-ups of `indexed` with `records`, which are those of the same state.
+///
+/// # Errors
+/// `indexed` could not be read.
+pub fn account_indexes_match_records<V: LedgerView>(records: &MemoryLedger, indexed: &V) -> Result<Vec<Violation>, V::Error> {
+    let mut unused: BTreeMap<&AccountId, BTreeMap<Place, OrderId>> = BTreeMap::new();
+    for order in records.all_orders() {
+        let issued = order.issue().filter(|_| order.unused_stamps() > 0);
+        unused.entry(&order.account).or_default().extend(issued.map(|issue| (issue.place, order.id)));
+    }
+    let mut earliest: BTreeMap<(&AccountId, DocumentDigest), &Stamping> = BTreeMap::new();
+    for stamping in records.all_stampings() {
+        let Some(order) = records.peek_order(stamping.order) else { continue };
+        let first = earliest.entry((&order.account, stamping.document)).or_insert(stamping);
+        *first = std::cmp::min_by_key(*first, stamping, |stamping| stamping.place);
+    }
+
+    let mut found = Vec::new();
+    for (account, orders) in unused {
+        // Each order must follow the one before it, and nothing may follow the last.
+        let starts = [None].into_iter().chain(orders.keys().copied().map(Some));
+        for (after, expected) in starts.zip(orders.values().copied().map(Some).chain([None])) {
+            if indexed.next_unused(account, after)?.map(|order| order.id) != expected {
+                found.push(Violation::IndexWrong { account: account.clone(), index: "unused stamps" });
+                break;
+            }
+        }
+    }
+    for ((account, document), stamping) in earliest {
+        if indexed.account_stamping(account, document)?.as_ref() != Some(stamping) {
+            found.push(Violation::IndexWrong { account: account.clone(), index: "stamped documents" });
+        }
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::fixture::{ISSUED, clean};
+    use super::*;
+    use crate::domain::{Change, OrderState};
+
+    fn wrong_indexes(records: &MemoryLedger, indexed: &MemoryLedger) -> Vec<&'static str> {
+        let Ok(found) = account_indexes_match_records(records, indexed);
+        found.into_iter().map(|it| if let Violation::IndexWrong { index, .. } = it { index } else { panic!("{it}") }).collect()
+    }
+
+    #[test]
+    fn missing_and_surplus_entries_are_detected() {
+        assert_eq!(wrong_indexes(&clean(), &clean()), [""; 0]);
+        let mut used_up = clean();
+        used_up.damage_order(ISSUED, |order| {
+            order.state = OrderState::Issued { issue: order.issue().expect("it is issued").clone(), stamped: 3 };
+        });
+        assert_eq!(wrong_indexes(&clean(), &used_up), ["unused stamps"]);
+        assert_eq!(wrong_indexes(&used_up, &clean()), ["unused stamps"]);
+        let unstamped = clean().into_changes().into_iter().filter(|change| !matches!(change, Change::Stamping(_))).collect();
+        assert_eq!(wrong_indexes(&clean(), &unstamped), ["stamped documents"]);
+    }
+}

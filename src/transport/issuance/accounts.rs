@@ -1,0 +1,91 @@
+//! A portal's reads: the orders and the balance of one account, and the stock.
+//!
+//! The size of an account has no bound, so its indexes are read a page at a time, and never on all
+//! of the read threads.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::Issuance;
+use crate::domain::{Order, SeriesCode};
+use crate::proto::v1;
+use crate::storage::RocksView;
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::Rights;
+use crate::transport::wire::filters::matches_any;
+use crate::transport::wire::{self, validate};
+
+impl<N: LedgerNode> Issuance<N> {
+    /// A page token is the position at which an order was placed. That is the same on every node
+    /// and never changes, so a node keeps nothing between pages.
+    pub(super) async fn account_orders(
+        &self,
+        request: &v1::ListAccountOrdersRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::ListAccountOrdersResponse, Failure> {
+        let deadline = Instant::now() + within;
+        let (account, states) = (validate::account_id(&request.account_id)?, validate::order_states(&request.states)?);
+        let (size, from) = (validate::page_size(request.page_size)?, validate::page_after(&request.page_token)?);
+        rights.check_account(&account)?;
+        let (mark, view) = self.indexed_view(request.consistency, within).await?;
+        let is_wanted = move |order: &Order| matches_any(&states, wire::order_state(&order.state));
+        let read = move || view.newest_orders_page(&account, from, size, is_wanted);
+        let (orders, next) = self.handler.look_up_page(deadline, read).await?;
+        Ok(v1::ListAccountOrdersResponse {
+            mark: Some(mark),
+            orders: orders.iter().map(|order| wire::order(order, Vec::new())).collect(),
+            next_page_token: next.map(|next| format!("{}.{}", next.log_index, next.offset)).unwrap_or_default(),
+        })
+    }
+
+    pub(super) async fn balance(
+        &self,
+        request: &v1::GetBalanceRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::GetBalanceResponse, Failure> {
+        let (deadline, account) = (Instant::now() + within, validate::account_id(&request.account_id)?);
+        rights.check_account(&account)?;
+        let (mark, view) = self.indexed_view(request.consistency, within).await?;
+        let (mut unused, mut from) = (BTreeMap::<SeriesCode, u64>::new(), None);
+        loop {
+            let (view, account) = (view.clone(), account.clone());
+            let page = self.handler.look_up_page(deadline, move || view.balance_page(&account, from)).await?;
+            page.unused.into_iter().for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
+            from = page.next;
+            if from.is_none() {
+                break;
+            }
+        }
+        let of_series =
+            |(series, unused): (&SeriesCode, &u64)| v1::SeriesBalance { series_code: series.to_string(), unused: *unused };
+        Ok(v1::GetBalanceResponse {
+            mark: Some(mark),
+            unused: unused.values().sum(),
+            series: unused.iter().map(of_series).collect(),
+        })
+    }
+
+    pub(super) async fn stock(&self, request: v1::GetStockRequest, within: Duration) -> Result<v1::GetStockResponse, Failure> {
+        let all_series = |view: &N::View| N::indexed(view).map(RocksView::all_series).transpose();
+        let (mark, series) = self.handler.read(validate::consistency(request.consistency)?, within, all_series).await?;
+        Ok(v1::GetStockResponse {
+            mark: Some(mark),
+            series: series.ok_or_else(no_lists)?.iter().map(wire::series_stock).collect(),
+        })
+    }
+
+    async fn indexed_view(&self, consistency: i32, within: Duration) -> Result<(v1::ReadMark, RocksView), Failure> {
+        let indexed = |view: &N::View| Ok(N::indexed(view).cloned());
+        let (mark, view) = self.handler.read(validate::consistency(consistency)?, within, indexed).await?;
+        Ok((mark, view.ok_or_else(no_lists)?))
+    }
+}
+
+fn no_lists() -> Failure {
+    Failure::new(Reason::LevelTooLow, "this node's store cannot list records")
+}

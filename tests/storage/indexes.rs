@@ -1,0 +1,263 @@
+//! The indexes by account and by order, against the records of an in-memory twin.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use stampede::domain::invariants::account_indexes_match_records;
+use stampede::domain::series::SeriesTerms;
+use stampede::domain::{
+    AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order, OrderId, Outcome, Quantity,
+    ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
+};
+use stampede::storage::keys::Table;
+use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView};
+
+use crate::support::{
+    Dice, Twin, assert_sound, document, entries, entry, open_database, order_id, payment_name, position, record_payment,
+    series_code, stamp_document,
+};
+use crate::write_behind::open_small;
+
+/// Each name is a prefix of the next, followed by a byte below or above the key's separator.
+const ACCOUNTS: [&str; 3] = ["shop", "shop.", "shop.0"];
+
+fn account(number: u64) -> AccountId {
+    AccountId::new(ACCOUNTS[(number % 3) as usize]).unwrap()
+}
+
+fn open_series(number: u64) -> Command {
+    let first = StampNumber::new(0).unwrap();
+    Command::OpenSeries(SeriesTerms::new(series_code(number), first, 99_999, 10_000, 3_000, [7; 8]).unwrap())
+}
+
+fn place(order: u64, stamps: u64) -> Command {
+    let quantity = Quantity::new(stamps as u32).unwrap();
+    Command::PlaceOrder { order: order_id(order), account: account(order), series: series_code(order % 2), quantity }
+}
+
+/// Applies the same entries to a ledger on disk and to its twin.
+struct Ledgers {
+    twin: Twin,
+    dice: Dice,
+    drill: Option<DrillId>,
+}
+
+impl Ledgers {
+    fn start(dir: &Path, seed: u64) -> Self {
+        let mut this = Self { twin: Twin::default(), dice: Dice::new(seed), drill: None };
+        drop(open_small(dir));
+        let db = open_database(dir);
+        for entry in entries(0, 2).into_iter().chain([entry(2, 1, vec![open_series(0), open_series(1)])]) {
+            this.twin.apply_as_released(&db, &entry);
+        }
+        this
+    }
+
+    fn next_index(&self) -> u64 {
+        self.twin.meta.applied.unwrap().index + 1
+    }
+
+    fn records(&self) -> &MemoryLedger {
+        self.twin.ledger.all_drills().find(|(id, _)| Some(*id) == self.drill).map_or(&self.twin.ledger, |(_, ledger)| ledger)
+    }
+
+    /// The orders come from a window that moves on, so that most find their payment.
+    fn any_command(&mut self) -> Command {
+        let (order, is_level_one) =
+            (self.next_index() / 2 + self.dice.below(8), self.twin.meta.cluster.level > FeatureLevel::BASE);
+        let (stamps, payment) = (1 + order % 4 / 2, order * 2 + self.dice.below(2));
+        let older = self.dice.below(order + 1);
+        let command = match self.dice.below(if is_level_one { 19 } else { 14 }) {
+            0..4 => place(order, stamps),
+            4..8 => record_payment(payment, order, stamps * 10_000 - self.dice.below(5) / 4),
+            8 => Command::VoidOrder { order: order_id(older) },
+            9..14 => stamp_document(older, self.dice.below(200)),
+            14..17 => Command::StampFromAccount { account: account(older), document: document(self.dice.below(200)) },
+            17 => Command::ReversePayment {
+                payment: payment_name(older * 2),
+                reference: SettlementReference::new("r").unwrap(),
+                kind: ReversalKind::Refund,
+                amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
+            },
+            _ => {
+                let payment = payment_name(payment);
+                let Some(entry) = self.records().peek_payment(&payment).map(|it| it.recorded) else {
+                    return place(order, stamps);
+                };
+                Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+            }
+        };
+        command.in_drill(self.drill)
+    }
+
+    fn any_entry(&mut self) -> CommittedEntry {
+        let commands = (0..=self.dice.below(14)).map(|_| self.any_command()).collect();
+        entry(self.next_index(), 1, commands)
+    }
+
+    async fn apply(&mut self, ledger: &RocksLedger, entry: CommittedEntry) -> Vec<Outcome> {
+        let expected = self.twin.apply(std::slice::from_ref(&entry));
+        assert_eq!(ledger.apply(vec![entry]).await.unwrap(), expected);
+        expected.into_iter().flatten().map(|reply| reply.outcome).collect()
+    }
+
+    async fn run(&mut self, ledger: &RocksLedger, commands: Vec<Command>) -> Vec<Outcome> {
+        self.apply(ledger, entry(self.next_index(), 1, commands)).await
+    }
+
+    async fn raise_level(&mut self, ledger: &RocksLedger) {
+        let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
+        self.apply(ledger, CommittedEntry { position: position(self.next_index()), body: EntryBody::Commands(raise) }).await;
+    }
+
+    async fn trade(&mut self, ledger: &RocksLedger, entries: u64) {
+        for nth in 0..entries {
+            if nth % 20 == 0 {
+                self.check(ledger);
+            }
+            let entry = self.any_entry();
+            self.apply(ledger, entry).await;
+        }
+        self.check(ledger);
+        assert_sound(ledger);
+    }
+
+    fn check(&self, ledger: &RocksLedger) {
+        let (view, records) = (ledger.view().of_ledger(self.drill), self.records());
+        assert_eq!(account_indexes_match_records(records, &view).unwrap(), []);
+        (0..3).for_each(|number| check_account(&view, records, &account(number)));
+        (0..self.next_index() / 2 + 8).for_each(|number| check_order(&view, records, order_id(number)));
+    }
+}
+
+fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
+    let mut orders: Vec<Order> = records.all_orders().filter(|order| order.account == *account).cloned().collect();
+    let (mut listed, mut next) = (Vec::new(), Some(Vec::new()));
+    while let Some(from) = next {
+        let page = view.account_orders_page(account, &from, 7, |_| true).unwrap();
+        listed.extend(page.records);
+        next = page.next;
+    }
+    assert_eq!(listed, orders);
+
+    orders.sort_by_key(|order| std::cmp::Reverse(order.placed));
+    let (mut listed, mut next) = view.newest_orders_page(account, None, 7, |_| true).unwrap();
+    while next.is_some() {
+        let page;
+        (page, next) = view.newest_orders_page(account, next, 7, |_| true).unwrap();
+        listed.extend(page);
+    }
+    assert_eq!(listed, orders);
+
+    let mut unused = BTreeMap::new();
+    for order in orders.iter().filter(|order| order.valid_stamps() > order.stamped()) {
+        *unused.entry(order.series).or_default() += u64::from(order.valid_stamps() - order.stamped());
+    }
+    assert_eq!(view.balance_page(account, None).unwrap().unused, unused);
+}
+
+fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
+    let mut payments: Vec<_> = records.all_payments().filter(|payment| payment.order == id).cloned().collect();
+    let first = view.order_payments_page(id, &[], 1, |payment| Ok(Some(payment))).unwrap();
+    let rest = first.next.map(|from| view.order_payments_page(id, &from, 9, |payment| Ok(Some(payment))).unwrap().records);
+    assert_eq!([first.records, rest.unwrap_or_default()].concat(), payments);
+
+    payments.sort_by_key(|payment| payment.recorded);
+    for limit in [1, 9] {
+        let expected =
+            payments.iter().take(limit).map(|payment| (payment.clone(), records.peek_refund(&payment.name).cloned()));
+        let found = view.payments_of_order(id, limit).unwrap();
+        assert_eq!((found.payments, found.has_more), (expected.collect(), payments.len() > limit));
+    }
+
+    let mut stampings: Vec<_> = records.all_stampings().filter(|stamping| stamping.order == id).copied().collect();
+    stampings.sort_by_key(|stamping| stamping.place);
+    if let Some(order) = records.peek_order(id) {
+        assert_eq!(view.stampings_of_order(order, 9).unwrap(), stampings);
+        assert_eq!(view.stampings_of_order(order, 1).unwrap(), stampings[..stampings.len().min(1)]);
+    }
+}
+
+#[tokio::test]
+async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
+    for seed in 0..3 {
+        let dir = tempfile::tempdir().unwrap();
+        let mut both = Ledgers::start(dir.path(), seed);
+        for _ in 0..2 {
+            let db = open_database(dir.path());
+            for _ in 0..50 {
+                let entry = both.any_entry();
+                both.twin.apply_as_released(&db, &entry);
+            }
+            drop(db);
+            both.trade(&open_small(dir.path()), 30).await;
+        }
+        both.raise_level(&open_small(dir.path())).await;
+        for _ in 0..2 {
+            both.trade(&open_small(dir.path()), 60).await;
+        }
+        let records = both.records();
+        let counts = [records.all_stampings().count(), records.all_corrections().count(), records.all_refunds().count()];
+        assert!(counts.iter().all(|count| *count >= 10), "{counts:?}");
+    }
+}
+
+#[tokio::test]
+async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut both, drills) = (Ledgers::start(dir.path(), 7), [None, DrillId::new(1), DrillId::new(2)]);
+    let ledger = open_small(dir.path());
+    both.raise_level(&ledger).await;
+    for drill in drills.into_iter().cycle().take(9) {
+        both.drill = drill;
+        both.run(&ledger, [0, 1].map(|series| open_series(series).in_drill(drill)).into()).await;
+        both.trade(&ledger, 25).await;
+    }
+    drop(ledger);
+    both.twin.apply_as_released(&open_database(dir.path()), &entry(both.next_index(), 1, Vec::new()));
+    let ledger = open_small(dir.path());
+    for drill in drills {
+        both.drill = drill;
+        both.trade(&ledger, 20).await;
+    }
+}
+
+/// Entries that cannot be decoded show that nothing steps over a reseller's spent orders.
+#[tokio::test]
+async fn spent_orders_are_skipped_without_being_read() {
+    const SPENT: u64 = 200;
+    for is_rebuilt in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut both = Ledgers::start(dir.path(), 0);
+        let (ledger, order) = (open_small(dir.path()), |nth: u64| nth * 3);
+        both.raise_level(&ledger).await;
+        let buy = |nth| [place(order(nth), 1), record_payment(nth, order(nth), 10_000)];
+        both.run(&ledger, (0..SPENT + 2).flat_map(buy).collect()).await;
+        // The first and the last stay unused. The others are spent out of order.
+        for nth in 0..SPENT {
+            both.run(&ledger, vec![stamp_document(order(1 + nth * 77 % SPENT), 0)]).await;
+        }
+        drop(ledger);
+        if is_rebuilt {
+            both.twin.apply_as_released(&open_database(dir.path()), &entry(both.next_index(), 1, Vec::new()));
+            drop(open_small(dir.path()));
+        }
+
+        let db = open_database(dir.path());
+        let keys = db.iterator(rocksdb::IteratorMode::Start).map(|item| item.unwrap().0);
+        let keys: Vec<_> = keys.filter(|key| key[0] == Table::IssuedOrders as u8).collect();
+        assert_eq!(keys.len() as u64, SPENT + 2);
+        keys[2..SPENT as usize].iter().for_each(|key| db.put(key, b"?").unwrap());
+        db.flush().unwrap();
+        drop(db);
+
+        let ledger = open_small(dir.path());
+        assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused.values().sum::<u64>(), 2);
+        for (number, nth) in [(1, 0), (2, SPENT + 1)] {
+            let stamp = Command::StampFromAccount { account: account(0), document: document(number) };
+            let outcomes = both.run(&ledger, vec![stamp]).await;
+            assert!(matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth))));
+        }
+        assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
+    }
+}
