@@ -9,7 +9,7 @@ use stampede::transport::peers::token;
 use crate::fixtures::{self, Answers, Fixture, SERIAL_KEY_BYTE};
 use crate::harness::{Cluster, until};
 use crate::support::json::assert_same_values;
-use crate::workload::Client;
+use crate::workload::{Client, order_id};
 
 #[test]
 fn a_released_cluster_starts_whole_and_carries_on() {
@@ -29,6 +29,7 @@ fn a_released_cluster_starts_whole_and_carries_on() {
         check_records(&mut client, answers);
         check_serial_numbers_continue(&mut client, answers);
         check_new_node_catches_up(&mut client, &members);
+        check_released_records_are_indexed(&mut client);
         check_replicas(&mut client, &fixture);
     }
 }
@@ -94,6 +95,47 @@ fn check_new_node_catches_up(client: &mut Client, members: &str) {
     let environment = [("STAMPEDE_JOIN", OsStr::new(&token)), ("STAMPEDE_CLUSTER__MEMBERS", OsStr::new(members))];
     client.cluster.start_in(node, &environment);
     until("the new node has the same digest as the others", || client.cluster.same_digest());
+}
+
+/// The indexes that the release lacked cover its records, also on the node that got them in a snapshot.
+fn check_released_records_are_indexed(client: &mut Client) {
+    let (oldest, orders) = (order_id(1, 1), client.run("order list --account buyer --state issued"));
+    let ids = orders.as_array().unwrap().iter().map(|order| order["order_id"].as_str().unwrap());
+    let orders: Vec<_> = ids.map(|id| client.run(&format!("order get {id}"))).collect();
+    let unused: u64 = orders.iter().map(|order| order["quantity"].as_u64().unwrap() - order["stamped"].as_u64().unwrap()).sum();
+    assert!(unused > 2, "the release left unused stamps in several orders");
+    let nodes: Vec<_> = client.cluster.nodes().into_iter().map(|node| client.cluster.client_address(node)).collect();
+    for node in &nodes {
+        assert_eq!(client.run(&format!("stamp balance buyer --server {node}"))["unused"], unused);
+        let payments = ["wrong-amount", "applied", "already-paid"].map(|id| json!({"payment": format!("manual/{id}-1")}));
+        assert_same_values(
+            "its payments",
+            &json!({"payments": payments}),
+            &client.run(&format!("order get {oldest} --server {node}")),
+        );
+    }
+
+    let stamp = |document: u64| format!("stamp apply --account buyer --sha256 {}", format!("{document:02x}").repeat(32));
+    let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
+    client.run("upgrade finalize");
+    assert_same_values(
+        "a released stamping",
+        &json!({"order_id": oldest, "number": 1000, "replayed": true}),
+        &client.run(&stamp(0xab)),
+    );
+    assert_same_values(
+        "the oldest stamp",
+        &json!({"order_id": oldest, "number": 1001, "replayed": false}),
+        &client.run(&stamp(0)),
+    );
+    for document in 1..unused {
+        assert_eq!(client.run(&stamp(document))["replayed"], false);
+    }
+    client.run_expecting(1, &stamp(unused));
+    for node in &nodes {
+        assert_eq!(client.run(&format!("stamp balance buyer --server {node}"))["unused"], 0);
+    }
 }
 
 /// Each node holds the same ledger, keeps the invariants, and extends the released audit export.

@@ -4,10 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
 use stampede::domain::Role;
+use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede::proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
+use stampede::transport::security::Connector;
 use stampede::transport::security::table::TABLE;
-use tonic::Code;
+use tonic::transport::Endpoint;
+use tonic::{Code, Status};
 
 use super::{assert_ok, assert_refused, denials_in, dialer, last_index, repository_file, run_as, secure};
 use crate::harness::{Cluster, XENDIT_TOKEN};
@@ -166,6 +171,66 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
         assert!(told.contains(expected), "{expected} is not among {told:#?}");
     }
     assert_ok(&run(&auditor, &["check", "invariants"]));
+}
+
+#[test]
+fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
+    let (cluster, ca) = secure(3);
+    let [shop, rival, clerk, auditor] = [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
+        .map(|(role, name)| ca.client(role, name));
+    let run_at = |node, folder: &str, line: &str| {
+        run_as(&cluster, folder, &format!("{line} --server {}", cluster.client_address(node)).split(' ').collect::<Vec<_>>())
+    };
+    let orders = [(); 3].map(|()| {
+        let placed = assert_ok(&run_at(1, &shop, "order place --series CPN --account shop.ani"));
+        let order = placed["order_id"].as_str().unwrap().to_owned();
+        assert_ok(&run_at(1, &clerk, &format!("order pay {order} --gateway manual")));
+        order
+    });
+
+    let stamp = format!("stamp apply --account shop.ani --sha256 {}", "ab".repeat(32));
+    let stamped = std::thread::scope(|scope| {
+        let (run_at, shop, stamp) = (&run_at, &shop, &stamp);
+        [1, 2, 3].map(|node| scope.spawn(move || assert_ok(&run_at(node, shop, stamp)))).map(|call| call.join().unwrap())
+    });
+    assert!(stamped.iter().all(|it| it["order_id"] == orders[0] && it["code"] == stamped[0]["code"]), "{stamped:?}");
+    assert_eq!(stamped.iter().filter(|it| it["replayed"] == false).count(), 1);
+    assert_refused(&run_at(2, &rival, &stamp), 4, "may stamp only from accounts that start with rival.");
+    assert_refused(&run_at(2, &clerk, &stamp), 4, "clerk desk may not call StampFromAccount");
+    assert_refused(&run_at(2, &rival, "stamp balance shop.ani"), 4, "may read only accounts that start with rival.");
+    for (node, reader) in [(1, &shop), (2, &clerk), (3, &auditor)] {
+        let expected = json!({"account_id": "shop.ani", "unused": 2, "by_series": [{"series": "CPN", "unused": 2}]});
+        assert_eq!(assert_ok(&run_at(node, reader, "stamp balance shop.ani")), expected);
+    }
+
+    let mut request = ListAccountOrdersRequest { account_id: "shop.ani".into(), page_size: 1, ..Default::default() };
+    for (node, order) in (1..).zip(orders.iter().rev()) {
+        assert_eq!(list_at(&cluster, node, &rival, &request).unwrap_err().code(), Code::PermissionDenied);
+        let page = list_at(&cluster, node, &shop, &request).unwrap();
+        assert_eq!(page.orders.iter().map(|order| &order.order_id).collect::<Vec<_>>(), [order]);
+        request.page_token = page.next_page_token;
+    }
+    assert_eq!(request.page_token, "");
+
+    let lines = audit(&cluster, &auditor);
+    let mut commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap());
+    let logged = commands.find(|command| command["command"] == "STAMP_FROM_ACCOUNT").unwrap();
+    let told = [&logged["caller"]["name"], &logged["account_id"], &logged["order_id"]].map(|it| it.as_str().unwrap());
+    assert_eq!(told, ["shop", "shop.ani", &orders[0]]);
+    assert_ok(&run_as(&cluster, &auditor, &["check", "hash"]));
+}
+
+fn list_at(
+    cluster: &Cluster,
+    node: u64,
+    folder: &str,
+    request: &ListAccountOrdersRequest,
+) -> Result<ListAccountOrdersResponse, Status> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let endpoint = Endpoint::from_shared(format!("http://{}", cluster.client_address(node))).unwrap();
+        let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder))).await.unwrap();
+        Ok(IssuanceServiceClient::new(channel).list_account_orders(request.clone()).await?.into_inner())
+    })
 }
 
 /// Exports the audit trail, verifies it, and returns its lines.

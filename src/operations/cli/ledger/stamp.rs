@@ -1,4 +1,5 @@
-//! `stamp apply|get|verify`: stamps a document, looks up a stamp, and verifies a code.
+//! `stamp apply|balance|get|verify`: stamps a document, counts unused stamps, looks up a stamp, and
+//! verifies a code.
 
 use std::path::{Path, PathBuf};
 
@@ -14,21 +15,33 @@ use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format, Record};
 use crate::operations::config::input;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{SerialStatus, StampDocumentRequest, VerifySerialRequest, VerifySerialResponse};
+use crate::proto::v1::{
+    GetBalanceRequest, SerialStatus, SeriesBalance, StampDocumentRequest, StampDocumentResponse, StampFromAccountRequest,
+    StampFromAccountResponse, VerifySerialRequest, VerifySerialResponse,
+};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StampCommand {
-    /// Put the order's next unused stamp on a document; the same document always gets the same
-    /// stamp
+    /// Put an unused stamp of an order or an account on a document; the same document always gets
+    /// the same stamp
     #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
     Apply {
         /// Order id, as printed by `order place`
-        order_id: Uuid,
+        #[arg(required_unless_present = "account")]
+        order_id: Option<Uuid>,
+        /// Use this account's oldest unused stamp, instead of naming an order
+        #[arg(long, conflicts_with = "order_id")]
+        account: Option<String>,
         #[command(flatten)]
         document: Document,
         /// Do not ask before using up a stamp on an empty document
         #[arg(long)]
         yes: bool,
+    },
+    /// Show how many unused stamps an account has, in total and by series
+    Balance {
+        /// Account id, as given to `order place`
+        account: String,
     },
     /// Show a stamp's order, and when it was issued, stamped or voided
     ///
@@ -102,13 +115,15 @@ fn digest_of(path: &Path) -> Result<Sha256Digest, Failure> {
 
 pub(crate) async fn run(global: &Global, command: StampCommand) -> Result<(), Failure> {
     match command {
-        StampCommand::Apply { order_id, document, yes } => {
+        StampCommand::Apply { order_id, account, document, yes } => {
             let digest = document.digest()?.expect("clap requires --file or --sha256");
             if is_empty(digest) && !yes {
                 confirm_empty()?;
             }
-            apply(global, order_id, digest).await
+            let source = order_id.map(Source::Order).or(account.map(Source::Account));
+            apply(global, source.expect("clap requires an order or --account"), digest).await
         }
+        StampCommand::Balance { account } => balance(global, account).await,
         StampCommand::Get { code } => get(global, code.code.join(" ")).await,
         StampCommand::Verify { code, document } => verify(global, code.code.join(" "), document.digest()?).await,
     }
@@ -127,24 +142,61 @@ fn confirm_empty() -> Result<(), Failure> {
     Err(Failure::new(Code::RefusedForSafety, "the document is empty: no stamp was used", next))
 }
 
-async fn apply(global: &Global, order_id: Uuid, document: Sha256Digest) -> Result<(), Failure> {
+/// Where a stamp is taken from.
+enum Source {
+    Order(Uuid),
+    Account(String),
+}
+
+async fn apply(global: &Global, source: Source, document: Sha256Digest) -> Result<(), Failure> {
     let yes = if is_empty(document) { " --yes" } else { "" };
-    let again = format!("stampede stamp apply {order_id} --sha256 {}{yes}", hex::encode(document));
-    // The command is idempotent, so repeating it is also the way to check the outcome.
-    let call = Call::write("stamping the document", again.clone(), again);
-    let message = StampDocumentRequest { order_id: order_id.to_string(), document_sha256: document.to_vec() };
-    let stamped = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).stamp_document(to.request(message.clone())).await)
-        .await?;
+    let call = |from: String| {
+        let again = format!("stampede stamp apply {from} --sha256 {}{yes}", hex::encode(document));
+        // The command is idempotent, so repeating it is also the way to check the outcome.
+        Call::write("stamping the document", again.clone(), again)
+    };
+    let (servers, document_sha256) = (global.servers(), document.to_vec());
+    let stamped = match source {
+        Source::Order(id) => {
+            let message = StampDocumentRequest { order_id: id.to_string(), document_sha256 };
+            let call = call(id.to_string());
+            let StampDocumentResponse { receipt, series_code, number, code } = servers
+                .call(&call, async |to| Client::new(to.channel()).stamp_document(to.request(message.clone())).await)
+                .await?;
+            StampFromAccountResponse { receipt, order_id: message.order_id, series_code, number, code }
+        }
+        Source::Account(account_id) => {
+            let call = call(format!("--account {account_id}"));
+            let message = StampFromAccountRequest { account_id, document_sha256 };
+            servers
+                .call(&call, async |to| Client::new(to.channel()).stamp_from_account(to.request(message.clone())).await)
+                .await?
+        }
+    };
     let mut record = vec![
-        ("order_id", json!(order_id.to_string())),
+        ("order_id", json!(stamped.order_id)),
         ("document_sha256", json!(hex::encode(document))),
         ("series", json!(stamped.series_code)),
         ("number", json!(stamped.number)),
         ("code", json!(stamped.code)),
     ];
     record.extend(describe_receipt(stamped.receipt));
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+async fn balance(global: &Global, account_id: String) -> Result<(), Failure> {
+    let (call, message) = (Call::read("reading the balance"), GetBalanceRequest { account_id, ..GetBalanceRequest::default() });
+    let found = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).get_balance(to.request(message.clone())).await)
+        .await?;
+    let of_series = |SeriesBalance { series_code, unused }| match global.output {
+        Format::Json | Format::Yaml => json!({"series": series_code, "unused": unused}),
+        Format::Table | Format::Csv => json!(format!("{series_code}={unused}")),
+    };
+    let by_series = found.series.into_iter().map(of_series).collect();
+    let record = vec![("account_id", json!(message.account_id)), ("unused", json!(found.unused)), ("by_series", by_series)];
     output::print_record(global.output, record);
     Ok(())
 }
