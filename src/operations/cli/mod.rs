@@ -21,7 +21,6 @@ mod output;
 mod pages;
 mod repair;
 mod security;
-mod time;
 mod typed;
 mod version;
 
@@ -358,7 +357,8 @@ mod tests {
         let mut commands = vec![Cli::command()];
         while let Some(command) = commands.pop() {
             commands.extend(command.get_subcommands().cloned());
-            for argument in command.get_arguments().filter(|argument| !LABELS.contains(&argument.get_id().as_str())) {
+            let with_value = command.get_arguments().filter(|argument| argument.get_action().takes_values());
+            for argument in with_value.filter(|argument| !LABELS.contains(&argument.get_id().as_str())) {
                 let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
                 let error = |text| clap::Command::new("c").arg(&alone).try_get_matches_from(["c", text]).err();
                 let name = format!("{} {}", command.get_name(), argument.get_id());

@@ -52,6 +52,11 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let sums =
         |gateway| ["payments", "received_idr", "kept_idr", "refund_due_idr", "refunded_idr"].map(|name| sum(gateway, name));
     assert_eq!([sums("bank"), sums("wallet")], [[3, 29_000, 10_000, 0, 19_000], [1, 7_000, 0, 7_000, 0]]);
+    let recorded_at_ms = run("payment get wallet/p-3")["recorded_at_ms"].as_i64().unwrap();
+    for (zone, hours) in [("+14:00", 14), ("-12:00", -12)] {
+        let day = chrono::DateTime::from_timestamp_millis(recorded_at_ms + hours * 3_600_000).unwrap().date_naive();
+        assert_eq!(column(&run(&format!("report --zone {zone} --gateway Wallet")), "day"), [day.to_string()]);
+    }
 }
 
 #[test]

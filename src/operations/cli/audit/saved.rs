@@ -1,7 +1,7 @@
 //! Reader of an audit export as editors and JSON tools save it again: with other line ends, blank
 //! lines, indentation, or another order of keys.
 
-use std::io::{self, BufRead, Read as _};
+use std::io::{self, BufRead};
 
 use serde_json::Value;
 
@@ -29,15 +29,25 @@ impl<R: BufRead> Entries<R> {
         Self { file, lines: 0, bytes: 0 }
     }
 
-    /// Appends a line to `text`, and returns it. It is empty at the end of the file.
+    /// Appends a line that ends in LF, CRLF or CR to `text`, and returns it. It is empty at the end
+    /// of the file.
     fn read_line<'a>(&mut self, text: &'a mut Vec<u8>) -> io::Result<&'a [u8]> {
         let start = text.len();
-        let read = self.file.by_ref().take(AUDIT_LINE_BYTES_MAX + 1 - start as u64).read_until(b'\n', text)?;
-        (self.lines, self.bytes) = (self.lines + 1, self.bytes + read as u64);
-        if text.len() as u64 > AUDIT_LINE_BYTES_MAX {
-            return Err(io::Error::other(format!("it has more than {AUDIT_LINE_BYTES_MAX} bytes")));
+        self.lines += 1;
+        loop {
+            let buffer = self.file.fill_buf()?;
+            let length = match (text[start..].last(), buffer) {
+                (Some(b'\r'), [b'\n', ..]) => 1,
+                (Some(b'\r' | b'\n'), _) | (_, []) => return Ok(&text[start..]),
+                _ => buffer.iter().position(|byte| matches!(byte, b'\r' | b'\n')).map_or(buffer.len(), |at| at + 1),
+            };
+            text.extend_from_slice(&buffer[..length]);
+            self.file.consume(length);
+            self.bytes += length as u64;
+            if text.len() as u64 > AUDIT_LINE_BYTES_MAX {
+                return Err(io::Error::other(format!("it has more than {AUDIT_LINE_BYTES_MAX} bytes")));
+            }
         }
-        Ok(&text[start..])
     }
 
     fn read_entry(&mut self, line: &mut u64) -> io::Result<Option<Vec<u8>>> {
@@ -117,6 +127,17 @@ mod tests {
     use super::*;
 
     const RENDERED: &str = r#"{"a":[{"idr":10000,"why":"é: \"x\""},2],"big":9007199254740993}"#;
+
+    #[test]
+    fn every_line_ending_gives_the_same_entries() {
+        for (ending, buffer_bytes) in ["\n", "\r\n", "\r"].into_iter().flat_map(|ending| [(ending, 1), (ending, 64)]) {
+            let file = ["{}", "", "{", " \"a\": {", " }", "}", "{}"].join(ending);
+            let entries: Vec<_> = Entries::new(io::BufReader::with_capacity(buffer_bytes, file.as_bytes())).collect();
+            assert_eq!(entries.iter().map(|entry| entry.line).collect::<Vec<_>>(), [1, 3, 7], "{ending:?}");
+            assert!(says_the_same(entries[1].text.as_ref().unwrap(), r#"{"a":{}}"#));
+            assert_eq!([entries[0].end, entries[2].end], [2 + ending.len() as u64, file.len() as u64]);
+        }
+    }
 
     #[test]
     fn another_spelling_of_the_same_json_says_the_same() {

@@ -134,11 +134,11 @@ fn read_lines(
                 Failure::new(Code::VerificationFailed, format!("line {number}, the last, is truncated"), next)
             }
             LineError::Truncated => failed(format!("line {number} is truncated")),
-            LineError::Malformed if verified.is_none() && line.starts_with(b"[") => {
-                let next = "if it is a JSON array, write one element per line with `jq -c '.[]'`";
+            LineError::Malformed => {
+                let next = "keep this file, and verify a copy without what an editor added, such as a comment, a comma or the \
+                            brackets of an array (`jq -c '.[]'`)";
                 Failure::new(Code::VerificationFailed, format!("line {number} is not an audit line"), next)
             }
-            LineError::Malformed => failed(format!("line {number} is not an audit line")),
         })?;
         // Check this before trusting anything else in the line.
         if !says_the_same(&line, &render_line(&record).map_err(|error| told(&error))?) {

@@ -4,8 +4,8 @@ use clap::Args;
 use serde_json::json;
 
 use super::super::exit::Failure;
-use super::super::time::{Time, dates};
-use super::super::typed;
+use super::super::typed::time::Time;
+use super::super::typed::{self, dates};
 use super::super::{ConfigArgs, Global, configuration};
 use super::loss::{self, FloorArgs};
 use super::{Steps, TargetArg, inspect};

@@ -10,8 +10,8 @@ use super::payment::withdrawn_idr;
 use crate::operations::cli::Global;
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output::{self, Record, counted, note, rupiah};
-use crate::operations::cli::time::PeriodArgs;
 use crate::operations::cli::typed;
+use crate::operations::cli::typed::time::PeriodArgs;
 use crate::proto::admin::ListPaymentsRequest;
 use crate::proto::v1::Payment;
 

@@ -204,15 +204,17 @@ pub(super) fn note_line(line: &str) {
 }
 
 /// Prints a message whose line breaks are this program's own on standard error.
+#[expect(clippy::print_stderr, reason = "the text is escaped")]
 pub(super) fn note_lines(lines: &str) {
-    // The write may fail if the log volume is full. The caller still gets the exit code.
-    let _unwritten = writeln!(io::stderr(), "{}", escape_lines(lines));
+    eprintln!("{}", escape_lines(lines));
 }
 
 pub(super) fn note_failure(Failure { code, message, next }: Failure) {
     // An invalid configuration has a line for each problem.
     let message = if code == Code::Configuration { message } else { escape(&message).into_owned() };
-    note_lines(&Failure::new(code, message, escape(&next)).to_string());
+    let text = Failure::new(code, message, escape(&next)).to_string();
+    // The write may fail if the log volume is full. A supervisor still gets the exit code.
+    let _unwritten = writeln!(io::stderr(), "{}", escape_lines(&text));
 }
 
 /// Whether a person is there to answer. A script that was started at a terminal may hide a question.

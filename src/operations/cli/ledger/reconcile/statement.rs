@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::{OrderId, PaymentId};
 use crate::operations::cli::ledger::table::{Column, Table};
-use crate::operations::cli::time::Zone;
-use crate::operations::cli::time::dates::{self, DateOrder};
+use crate::operations::cli::typed::dates::{self, DateOrder};
+use crate::operations::cli::typed::time::Zone;
 use crate::transport::gateways::{Source, parse_extended_order, parse_own_order};
 
 const ORDER_ID: Column = &["orderid"];

@@ -4,8 +4,8 @@ use super::statement::{Entry, Statement};
 use crate::domain::{OrderId, Rupiah};
 use crate::fuzz;
 use crate::operations::cli::ledger::table::fixtures::{fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx};
-use crate::operations::cli::time::Zone;
-use crate::operations::cli::time::dates::DateOrder;
+use crate::operations::cli::typed::dates::DateOrder;
+use crate::operations::cli::typed::time::Zone;
 use crate::transport::gateways::Source;
 
 const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";

@@ -20,8 +20,8 @@ use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format, Record, counted, note, rupiah};
 use crate::operations::cli::pages::{self, Page, page_size};
-use crate::operations::cli::time::PeriodArgs;
 use crate::operations::cli::typed;
+use crate::operations::cli::typed::time::PeriodArgs;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{
     ListPaymentsRequest, ListRefundsDueRequest, PaymentState, SettleRefundRequest, SettleRefundResponse,

@@ -1,6 +1,9 @@
-//! Parsers of amounts, counts, durations and names, as Indonesian and English speakers type them.
+//! Parsers of amounts, counts, times and names, as Indonesian and English speakers type them.
 //!
 //! A value with one possible meaning is read. Any other is refused with the wanted form.
+
+pub(super) mod dates;
+pub(super) mod time;
 
 use std::time::Duration;
 

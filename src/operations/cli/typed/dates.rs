@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 
-use super::{Time, Zone};
+use super::time::{Time, Zone};
 use crate::operations::config::input;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -1,14 +1,13 @@
 //! Times on the command line: with an offset, with a zone, or in the zone of `--zone`.
 
-pub(super) mod dates;
-
 use std::ops::Range;
 
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeZone as _};
 use chrono_tz::{TZ_VARIANTS, Tz};
 use clap::Args;
 
-use super::exit::{Code, Failure};
+use super::dates;
+use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::config::input;
 
 /// Numbers of 13 digits, which cover the years 2001 to 2286. Other numbers are probably Unix
@@ -18,13 +17,13 @@ const INDONESIAN_ZONES: [(&str, Tz); 3] =
     [("WIB", Tz::Asia__Jakarta), ("WITA", Tz::Asia__Makassar), ("WIT", Tz::Asia__Jayapura)];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Zone {
+pub(in crate::operations::cli) enum Zone {
     Named(Tz),
     Offset(FixedOffset),
 }
 
 impl Zone {
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub(in crate::operations::cli) fn parse(text: &str) -> Result<Self, String> {
         let text = input::unquote(text);
         let mut names = INDONESIAN_ZONES.into_iter().chain([("Z", Tz::UTC)]).chain(TZ_VARIANTS.map(|zone| (zone.name(), zone)));
         let named = names.find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, zone)| Self::Named(zone));
@@ -33,7 +32,7 @@ impl Zone {
         named.or(offset).ok_or_else(|| "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned())
     }
 
-    pub(super) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
+    pub(in crate::operations::cli) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
         let exact = match self {
             Self::Named(zone) => zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
             Self::Offset(offset) => offset.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
@@ -43,7 +42,7 @@ impl Zone {
             .and_then(positive)
     }
 
-    pub(super) fn day_of(self, unix_ms: i64) -> NaiveDate {
+    pub(in crate::operations::cli) fn day_of(self, unix_ms: i64) -> NaiveDate {
         let time = DateTime::from_timestamp_millis(unix_ms).unwrap_or_default();
         match self {
             Self::Named(zone) => time.with_timezone(&zone).date_naive(),
@@ -58,7 +57,7 @@ fn positive(unix_ms: i64) -> Result<i64, String> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Time {
+pub(in crate::operations::cli) enum Time {
     UnixMs(i64),
     /// Has neither an offset nor a zone.
     Local(NaiveDateTime),
@@ -70,7 +69,7 @@ impl Time {
         Self::parse(&dates::standardize(text)?)
     }
 
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub(in crate::operations::cli) fn parse(text: &str) -> Result<Self, String> {
         let text = input::unquote(text).to_ascii_uppercase();
         if let Ok(ms) = text.parse::<i64>() {
             let refused = "must be a date such as 2024-09-02, or Unix milliseconds of 13 digits";
@@ -95,7 +94,7 @@ impl Time {
 }
 
 #[derive(Debug, Clone, Copy, Args)]
-pub(super) struct PeriodArgs {
+pub(in crate::operations::cli) struct PeriodArgs {
     /// Start time, inclusive: 2024-09-02, 2024-09-02T14:00+07:00, "2 Sep 2024 14.00 WIB", or Unix
     /// milliseconds
     #[arg(long, value_name = "TIME", value_parser = Time::parse_typed)]
@@ -105,12 +104,12 @@ pub(super) struct PeriodArgs {
     until: Option<Time>,
     /// Zone of the times that name none, and of a report's days: Asia/Jakarta, WIB or +07:00
     #[arg(long, value_name = "ZONE", default_value = "UTC", allow_hyphen_values = true, value_parser = Zone::parse)]
-    pub(super) zone: Zone,
+    pub(in crate::operations::cli) zone: Zone,
 }
 
 impl PeriodArgs {
     /// Returns the start and the end in Unix milliseconds. 0 means unbounded.
-    pub(super) fn bounds(&self) -> Result<[i64; 2], Failure> {
+    pub(in crate::operations::cli) fn bounds(&self) -> Result<[i64; 2], Failure> {
         let resolve = |flag, time| match time {
             None => Ok(0),
             Some(Time::UnixMs(ms)) => Ok(ms),
