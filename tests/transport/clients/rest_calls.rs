@@ -40,6 +40,30 @@ async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
 }
 
 #[tokio::test]
+async fn portal_reads_and_uses_an_account() {
+    let node = start_with_series().await;
+    let oldest = buy(&node, 1).await;
+    buy(&node, 2).await;
+    post(&node, "/v1/orders", &order(3)).await.ok();
+    let document = json!({ "document_sha256": "cd".repeat(32) });
+    for is_replayed in [false, true] {
+        let stamped = post(&node, "/v1/accounts/shop.buyer/stamps", &document).await.ok();
+        assert_eq!(json!([stamped["code"], stamped["receipt"]["replayed"]]), json!([oldest, is_replayed]));
+    }
+    post(&node, "/v1/accounts/shop.other/stamps", &document).await.problem(409, "BALANCE_EXHAUSTED", "none");
+    assert_eq!(get(&node, "/v1/accounts/shop.buyer/balance").await.ok()["unused"], 3);
+    assert_eq!(get(&node, "/v1/stock").await.ok()["series"][0]["free"], 94);
+    let list = async |query: &str| get(&node, &format!("/v1/accounts/shop.buyer/orders?{query}")).await.ok();
+    for states in ["states=issued,expired", "states=issued&states=expired"] {
+        let first = list(&format!("{states}&page_size=1")).await;
+        let second = list(&format!("{states}&page_token={}", first["next_page_token"].as_str().unwrap())).await;
+        let found = json!([first["orders"][0]["order_id"], second["orders"][0]["order_id"], second["next_page_token"]]);
+        assert_eq!(found, json!([order_id(2), order_id(1), ""]));
+    }
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn cancel_and_void_need_no_body() {
     let node = start_with_series().await;
     post(&node, "/v1/orders", &order(1)).await.ok();
