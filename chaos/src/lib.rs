@@ -11,7 +11,7 @@
 //! | [`run`] | One drill: its phases, guards, progress display and exit code |
 //! | [`cluster`] | The nodes, local or external, and the collection of their state |
 //! | [`traffic`] | Simulated buyers, payment provider, refund clerk, operator and auditor |
-//! | [`client`] | The gRPC and webhook client, which records every call |
+//! | [`client`] | The gRPC, REST and webhook client, which records every call |
 //! | [`faults`] | Fault planning and injection |
 //! | [`host`] | Disks, networks and resource limits on this machine, and the undo journal |
 //! | [`history`] | The record of a run, and the folder that holds it |

@@ -139,6 +139,15 @@ pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
 pub const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.
 pub const WEBHOOK_RESPONSE_BYTES_MAX: usize = 64 << 10;
+/// Concurrent REST calls to one node, for a portal and again for payments. Each has a connection of
+/// its own. With as many idle ones, and a second set during a certificate rotation, that stays
+/// within a node's 1,024.
+pub const REST_CALLS_IN_FLIGHT_MAX: u32 = 128;
+/// An idle REST connection is not reused after this long. A node closes it after 30 seconds, and a
+/// call that picks it at that moment ends unknown.
+pub const REST_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Open files of a run with REST: the connections to [`NODES_MAX`] nodes, and the run's own files.
+pub const OPEN_FILES_WANTED: u64 = 10_000;
 
 /// Records per page, and pages per list, that the auditor reads.
 pub const AUDIT_PAGE_MAX: u32 = 100;

@@ -43,6 +43,9 @@ pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     {
         finding.unsure("no fresh write was tried after the heal");
     }
+    if evidence.facts.requires_rest && !evidence.moments.iter().any(|call| call.through_rest && call.is_written()) {
+        finding.unsure("no write through REST was acknowledged; if the nodes have no REST, remove traffic.shares.through_rest");
+    }
     finding
 }
 
@@ -213,6 +216,23 @@ mod tests {
             let (stage, role) = (FaultStage::Effective, NodeRole::Follower);
             evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
             assert_eq!(faults_took_effect(&evidence).inconclusive.len(), unsure, "{kind}");
+        }
+    }
+
+    #[test]
+    fn rest_must_be_acknowledged_if_the_scenario_asks_for_it() {
+        use crate::checks::evidence::{CallSummary, Known};
+        use crate::checks::fixtures::{call, place, unknown};
+        let reasons = |requires_rest, through_rest, known| {
+            let moments = vec![CallSummary { through_rest, known, ..CallSummary::of(&call(1, [1, 2], place(3), unknown())) }];
+            let mut evidence = Evidence { moments, ..Evidence::default() };
+            evidence.facts.requires_rest = requires_rest;
+            faults_took_effect(&evidence).inconclusive.len()
+        };
+        assert_eq!([reasons(true, true, Known::Executed), reasons(false, false, Known::Executed)], [0, 0]);
+        assert_eq!(reasons(true, false, Known::Executed), 1);
+        for known in [Known::Nothing, Known::NotDone, Known::Placeless, Known::Read] {
+            assert_eq!(reasons(true, true, known), 1, "{known:?}");
         }
     }
 

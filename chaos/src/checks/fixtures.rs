@@ -209,7 +209,17 @@ pub(super) fn place(quantity: u32) -> Request {
 
 pub(super) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outcome: Outcome) -> Op {
     let purpose = Purpose::Traffic;
-    let invoke = Invoke { op: OpId(op), at_ns, intended_ns: at_ns, session: 1, node: 1, purpose, batch: 0, request };
+    let invoke = Invoke {
+        op: OpId(op),
+        at_ns,
+        intended_ns: at_ns,
+        session: 1,
+        node: 1,
+        purpose,
+        through_rest: false,
+        batch: 0,
+        request,
+    };
     let nth = u32::try_from(op).expect("few");
     Op { nth, invoke, answers: smallvec![Answered { at_ns: ended_ns, outcome, is_late: false }] }
 }

@@ -146,8 +146,8 @@ invariants! {
 
     FaultCoverage, "V20", "the required faults took effect, in the required state",
     "Each required fault took effect often enough, on a node in the required role. The evidence has \
-     no gaps, and a fresh write was attempted after the heal. A shortfall makes the run \
-     inconclusive, never violated.";
+     no gaps, and a fresh write was attempted after the heal. If the scenario asks for REST, a write \
+     through REST was acknowledged. A shortfall makes the run inconclusive, never violated.";
 
     WatchStream, "V21", "a watcher receives every event of the log, once and in order",
     "For each log entry, the `WatchLedger` stream delivers exactly the events that the checker's \

@@ -80,7 +80,7 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
         if arguments.consent.confirm.is_none() && !health.cluster_name().is_empty() {
             health.cluster_name().clone_into(&mut summary.cluster);
         }
-        admit(arguments, &health, &mut scenario, seed)?;
+        admit(arguments, file, &health, &mut scenario, seed)?;
     }
     let command = command_line(arguments, &nodes, seed);
     let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
@@ -102,9 +102,22 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
 }
 
 /// Decides whether the run may start on an external cluster, and fits the scenario to it.
-fn admit(arguments: &RunArguments, health: &Health, scenario: &mut Scenario, seed: u64) -> Result<(), NotStarted> {
+fn admit(
+    arguments: &RunArguments,
+    file: &ClusterFile,
+    health: &Health,
+    scenario: &mut Scenario,
+    seed: u64,
+) -> Result<(), NotStarted> {
     if let Some(obstacle) = health.obstacle() {
         return Err(anyhow::anyhow!(obstacle).into());
+    }
+    if scenario.traffic.uses_rest()
+        && let Some(reason) =
+            block_on(health.reason_for_no_rest(file))?.map_err(|error| NotStarted::unfit(error.to_string()))?
+    {
+        say!("note       no call goes through REST, because {reason}");
+        scenario.traffic.shares.through_rest = Share::default();
     }
     if health.is_test_cluster() {
         return Ok(());
@@ -115,7 +128,7 @@ fn admit(arguments: &RunArguments, health: &Health, scenario: &mut Scenario, see
         if arguments.cluster.is_some() {
             return Err(NotStarted::unfit(format!("{problem}; check its address, or set traffic.shares.through_webhook to 0")));
         }
-        say!("note       every payment goes over gRPC, because {problem}");
+        say!("note       no payment goes through a webhook, because {problem}");
         *through_webhook = Share::default();
     }
     arguments.consent.guard(scenario);

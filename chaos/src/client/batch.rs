@@ -41,6 +41,7 @@ impl Client {
                 session,
                 node,
                 purpose,
+                through_rest: false,
                 batch,
                 request: request.clone(),
             }))?;

@@ -13,7 +13,7 @@ use crate::host::network::{Connector, Dialer, External};
 use crate::limits;
 
 /// The metadata that selects a drill's ledger (`drill_ledger.proto`).
-const DRILL_KEY: &str = "stampede-drill";
+pub(super) const DRILL_KEY: &str = "stampede-drill";
 
 #[derive(Debug, Clone)]
 pub struct Channel {

@@ -21,12 +21,17 @@ pub fn outcome_of_status(status: &Status, is_read: bool) -> Outcome {
     let Some(info) = status.get_details_error_info() else {
         return outcome_without_info(status);
     };
-    if is_read && matches!(info.reason.as_str(), "ORDER_UNKNOWN" | "PAYMENT_UNKNOWN") {
-        let read_index = number(&info.metadata, "read_index");
-        let ledger_time_ms = number(&info.metadata, "ledger_time_ms").unwrap_or_default();
+    outcome_of_error(&info.reason, &info.metadata, is_read)
+}
+
+/// Classifies the reason and metadata of a unary call's error, from gRPC or REST.
+pub(super) fn outcome_of_error(reason: &str, metadata: &Metadata, is_read: bool) -> Outcome {
+    if is_read && matches!(reason, "ORDER_UNKNOWN" | "PAYMENT_UNKNOWN") {
+        let read_index = number(metadata, "read_index");
+        let ledger_time_ms = number(metadata, "ledger_time_ms").unwrap_or_default();
         return Outcome::Read(Read { read_index, ledger_time_ms, answer: ReadAnswer::Absent });
     }
-    outcome_of_info(&info.reason, &info.metadata)
+    outcome_of_info(reason, metadata)
 }
 
 type Metadata = HashMap<String, String>;

@@ -11,10 +11,10 @@
 //! would sustain itself on retries alone (Bronson et al., *Metastable failures in distributed
 //! systems*, 2021).
 //!
-//! Three transports share these rules: unary calls, the `stream` on which portals submit batches,
-//! and the `webhook` through which gateways report payments. Calls to the admin port (`operators`)
-//! are unary, and so is each `batch` of a bulk load. [`crate::traffic`] decides which requests to
-//! send, and when to retry.
+//! Four transports share these rules: unary gRPC calls, the same calls through `rest`, the `stream`
+//! on which portals submit batches, and the `webhook` through which gateways report payments. Calls
+//! to the admin port (`operators`) are unary, and so is each `batch` of a bulk load.
+//! [`crate::traffic`] decides which requests to send, and when to retry.
 
 mod batch;
 mod channel;
@@ -24,6 +24,8 @@ mod failures;
 mod notices;
 mod operators;
 mod renewing;
+mod rest;
+mod slots;
 mod stream;
 mod unary;
 mod webhook;
@@ -34,7 +36,6 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
 use crate::host::network::{Dialer, Role};
@@ -50,6 +51,9 @@ pub use classify::outcome_of_status;
 use failures::FailedCalls;
 pub use notices::ReversedCharge;
 pub(crate) use renewing::Renewing;
+use rest::Rest;
+pub(crate) use rest::{RestShare, rest_problem};
+use slots::ConnectionSlots;
 use stream::Stream;
 use unary::{Unary, call_unary};
 use webhook::Webhook;
@@ -91,6 +95,8 @@ pub struct Call {
 pub enum Transport {
     /// A unary call. With `deadline_on_wire`, the deadline is sent to the server.
     Unary { deadline_on_wire: bool },
+    /// A unary call of the public API, as JSON over HTTP/1.1.
+    Rest { deadline_on_wire: bool },
     /// In a batch on a stream to that node. Writes only.
     Stream,
     /// A webhook notification from that gateway. Payments only.
@@ -133,6 +139,7 @@ pub struct Client {
     attempt_deadline: Duration,
     late_responses: Arc<LateResponses>,
     pub(crate) failed_calls: FailedCalls,
+    pub(crate) rest_share: RestShare,
 }
 
 /// State for responses that no caller waits for any more.
@@ -155,6 +162,7 @@ impl LateResponses {
 struct NodeClient {
     node: u16,
     unary: Renewing<Unary>,
+    rest: Renewing<Rest>,
     /// Payments have their own stream. In a batch with orders they would be shed with them, and on
     /// a shared stream they would queue behind them.
     payments: Stream,
@@ -186,33 +194,6 @@ macro_rules! of_clerks {
 }
 use of_clerks;
 
-/// The concurrency limit of each connection. A call holds its slot until the response, even if its
-/// caller no longer waits.
-struct ConnectionSlots {
-    public: Arc<Semaphore>,
-    gateways: Arc<Semaphore>,
-    operators: Arc<Semaphore>,
-    webhook: Arc<Semaphore>,
-}
-
-impl ConnectionSlots {
-    fn new(connection_calls_max: u32) -> Self {
-        let places = |count: u32| Arc::new(Semaphore::new(count as usize));
-        let [public, gateways, operators] = [connection_calls_max; 3].map(places);
-        Self { public, gateways, operators, webhook: places(limits::WEBHOOKS_IN_FLIGHT_MAX) }
-    }
-
-    /// The limit of the connection that carries this call.
-    fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
-        match (call.way, &call.request) {
-            (Transport::Webhook(_) | Transport::ReversalWebhook(..), _) => &self.webhook,
-            (_, Request::RecordPayment { .. }) => &self.gateways,
-            (_, of_operators!() | of_clerks!()) => &self.operators,
-            _ => &self.public,
-        }
-    }
-}
-
 impl NodeClient {
     fn stream_for(&self, request: &Request) -> &Stream {
         if matches!(request, Request::RecordPayment { .. }) { &self.payments } else { &self.commands }
@@ -242,6 +223,7 @@ impl Client {
         let connect = |address: &NodeAddress| NodeClient {
             node: address.node,
             unary: Renewing::new(address, Unary::new),
+            rest: Renewing::new(address, Rest::new),
             payments: stream(address, 0, Role::Clerk),
             commands: stream(address, 1, Role::Portal),
             webhook: webhook(address),
@@ -253,6 +235,7 @@ impl Client {
             attempt_deadline,
             late_responses: aftermath,
             failed_calls: FailedCalls::default(),
+            rest_share: RestShare::default(),
         }
     }
 
@@ -292,6 +275,10 @@ impl Client {
                 let answer = call_unary(node.unary.get(), call.request.clone(), wire_deadline).boxed();
                 self.send_single(node, call, answer, self.attempt_deadline, beside).await
             }
+            Transport::Rest { deadline_on_wire } => {
+                let answer = self.call_rest(node, call.request.clone(), deadline_on_wire.then_some(self.attempt_deadline));
+                self.send_single(node, call, answer, self.attempt_deadline, beside).await
+            }
             Transport::Webhook(gateway) | Transport::ReversalWebhook(gateway, _) => {
                 let answer = node.webhook.get().post(gateway, call.clone()).boxed();
                 self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
@@ -299,6 +286,18 @@ impl Client {
         }?;
         self.note_failure(node.node, self.recorder.now_ns(), &result);
         Ok(result)
+    }
+
+    /// A malformed response is also a protocol violation, or else a retry over gRPC would hide it.
+    fn call_rest(&self, node: &NodeClient, request: Request, deadline: Option<Duration>) -> BoxFuture<'static, Outcome> {
+        let (id, rest, late_responses) = (node.node, node.rest.get(), Arc::clone(&self.late_responses));
+        Box::pin(async move {
+            rest.call(&request, deadline).await.unwrap_or_else(|malformed| {
+                let why = format!("node {id} sent a malformed REST response: {malformed}");
+                late_responses.record_violation(why.clone());
+                Outcome::Unknown { why: why.into() }
+            })
+        })
     }
 
     fn node(&self, id: u16) -> &NodeClient {
@@ -400,6 +399,7 @@ fn record_invoke(
         session: call.session,
         node: call.node,
         purpose: call.purpose,
+        through_rest: matches!(call.way, Transport::Rest { .. }),
         batch,
         request: call.request.clone(),
     }))?;

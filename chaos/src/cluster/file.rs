@@ -36,6 +36,7 @@ struct RawFile {
     tls_dir: Option<PathBuf>,
     api_key_file: Option<PathBuf>,
     webhook_tls: Option<bool>,
+    rest: Option<bool>,
     serial_key_file: Option<PathBuf>,
     midtrans_keys_file: Option<PathBuf>,
     xendit_tokens_file: Option<PathBuf>,
@@ -82,6 +83,8 @@ pub struct ClusterFile {
     /// Only a cluster without drill ledgers needs it, and `gateways` too.
     pub(super) serial_key: Option<String>,
     pub(super) gateways: Option<GatewaySecrets>,
+    /// False if the client addresses pass only gRPC, as behind some proxies.
+    pub(super) has_rest: bool,
     pub(super) nodes: Vec<ExternalNode>,
     pub(super) cuts: BTreeMap<Direction, UndoableCommand>,
 }
@@ -135,7 +138,7 @@ impl ClusterFile {
         ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
         let nodes = file.nodes.iter().map(|node| external_node(node, &file.commands, credentials));
         let (nodes, cuts) = (nodes.collect::<anyhow::Result<_>>()?, cuts(&file.nodes, &file.commands)?);
-        Ok(Self { text, name: file.name, serial_key: None, gateways: None, nodes, cuts })
+        Ok(Self { text, name: file.name, serial_key: None, gateways: None, has_rest: file.rest != Some(false), nodes, cuts })
     }
 
     /// The undo commands that the file at `path` authorises. Clean-up needs none of its secrets, so

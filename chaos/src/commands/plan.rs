@@ -46,6 +46,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
             "           these are upper limits: the run first measures the cluster's capacity, and sends {share} of it"
         )?;
     }
+    if traffic.uses_rest() {
+        writeln!(text, "           {} of the unary calls go through REST", traffic.shares.through_rest)?;
+    }
     if let Some(bulk) = &traffic.bulk {
         writeln!(text, "bulk       {} orders in batches of {}; the fault phase ends with the last", bulk.orders, bulk.batch)?;
     }

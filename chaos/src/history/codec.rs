@@ -2,7 +2,7 @@
 //! Trailing bytes after a record are an error.
 
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
-use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
+use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::live::RealTotals;
 use super::observed::{
@@ -32,9 +32,13 @@ pub(super) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName,
     if u8::get(input)? != INVOKE {
         return Ok(None);
     }
-    // What stands before the request: op, times, session, node, purpose and batch.
+    // What stands before the request: op, times, session, node, purpose, transport and batch.
     let _: (OpId, u64, u64) = (Coded::get(input)?, Coded::get(input)?, Coded::get(input)?);
-    let _: (u32, u16, Purpose, u64) = (Coded::get(input)?, Coded::get(input)?, Coded::get(input)?, Coded::get(input)?);
+    let _: (u32, u16, Purpose) = Coded::get(input)?;
+    if take_optional_group(input) {
+        bool::get(input)?;
+    }
+    u64::get(input)?;
     if u8::get(input)? != RECORD_PAYMENT {
         return Ok(None);
     }
@@ -81,7 +85,7 @@ impl Coded for CodesSeen {
 coded_struct! {
     Place { log_index, offset }
     PaymentName { gateway, payment_id }
-    Invoke { op, at_ns, intended_ns, session, node, purpose, batch, request }
+    Invoke { op, at_ns, intended_ns, session, node, purpose, [through_rest] batch, request }
     Return { op, at_ns, outcome }
     Receipt { place, replayed, term }
     Written { receipt, answer }
@@ -198,6 +202,7 @@ mod tests {
             session: 77,
             node: 2,
             purpose: Purpose::Traffic,
+            through_rest: false,
             batch: 0,
             request: Request::RecordPayment { payment, order: [7; 16], amount_idr: 20_000, details: None },
         };
@@ -263,6 +268,16 @@ mod tests {
         let [plain, detailed] = [plain, detailed].map(Record::Invoke);
         assert!(encoded(&plain).ends_with(&[7, 7, 0xc0, 0xb8, 2]), "the amount follows the order");
         assert_eq!(decode(&encoded(&detailed)), Ok(detailed));
+    }
+
+    #[test]
+    fn payment_is_found_in_a_call_through_either_protocol() {
+        let [Record::Invoke(grpc), _] = a_paid_order() else { unreachable!() };
+        let Request::RecordPayment { payment, order, .. } = grpc.request.clone() else { unreachable!() };
+        for record in [Invoke { through_rest: true, ..grpc.clone() }, grpc].map(Record::Invoke) {
+            assert_eq!(recorded_payment(&encoded(&record)), Ok(Some((payment.clone(), order))));
+            assert_eq!(decode(&encoded(&record)), Ok(record));
+        }
     }
 
     #[test]

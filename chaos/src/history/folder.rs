@@ -153,6 +153,9 @@ pub struct RunFacts {
     /// Faults that must have landed for the run to mean anything.
     #[serde(default)]
     pub required_faults: Vec<RequiredFault>,
+    /// A write through REST must have been acknowledged for the run to mean anything.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub requires_rest: bool,
     /// Names of the failures of 2024 whose situation the run must have been in. Empty: an older
     /// tool did not say.
     #[serde(default)]

@@ -17,7 +17,7 @@ pub struct LiveFacts {
     pub first_index: u64,
     /// The ledger's clock at that index.
     pub ledger_time_ms: i64,
-    /// Every payment went over gRPC.
+    /// No payment went through a webhook.
     #[serde(default)]
     pub skips_webhooks: bool,
 }

@@ -233,7 +233,17 @@ mod tests {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
         let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000, details: None };
         let purpose = Purpose::Traffic;
-        let invoke = Invoke { op: OpId(1), at_ns: 0, intended_ns: 0, session: 1, node: 1, purpose, batch: 0, request };
+        let invoke = Invoke {
+            op: OpId(1),
+            at_ns: 0,
+            intended_ns: 0,
+            session: 1,
+            node: 1,
+            purpose,
+            through_rest: false,
+            batch: 0,
+            request,
+        };
         let clean = written([Record::Invoke(invoke)]);
         let found = |bytes: &[u8]| HistoryReader::new(bytes).unwrap().next_recorded_payment().ok().flatten();
         assert_eq!(found(&clean), Some((payment, [7; 16])));

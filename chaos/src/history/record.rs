@@ -130,6 +130,8 @@ pub struct Invoke {
     /// Node id that was called.
     pub node: u16,
     pub purpose: Purpose,
+    /// It was sent through REST, and not over gRPC or as a webhook notification.
+    pub through_rest: bool,
     /// Of commands that were sent in one batch call: its number, from 1. 0: a unary call.
     pub batch: u64,
     pub request: Request,

@@ -72,6 +72,9 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         grouped(verdict.calls.unknown),
         format!("of {} calls, when the client gave up", grouped(verdict.calls.total)),
     ));
+    if let Some(rest) = verdict.rest_calls {
+        tiles.push(("calls through REST", grouped(rest.total), format!("{} acknowledged writes", grouped(rest.written))));
+    }
     let kinds: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
     tiles.push(("effective faults", format!("{landed} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {

@@ -33,6 +33,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::cluster::{Cluster, Nodes};
 use crate::history::folder::DRILLS;
@@ -126,6 +127,9 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
 }
 
 fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
+    if options.scenario.traffic.uses_rest() {
+        raise_open_files_limit().context("raising the limit on open files")?;
+    }
     let wall = wall_clock();
     let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
     let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
@@ -185,6 +189,13 @@ fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Inte
         ended => ended,
     };
     Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
+}
+
+/// Each REST call in flight has a connection of its own, which the usual 1,024 files do not cover.
+fn raise_open_files_limit() -> rustix::io::Result<()> {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = limits::OPEN_FILES_WANTED.min(maximum.unwrap_or(u64::MAX));
+    setrlimit(Resource::Nofile, Rlimit { current: current.map(|current| current.max(wanted)), maximum })
 }
 
 fn close_evidence(

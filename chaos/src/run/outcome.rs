@@ -190,6 +190,9 @@ fn print_verdict(verdict: &Verdict) {
     }
     verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
     say!("checked {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
+    if let Some(calls) = verdict.rest_calls {
+        say!("REST    {calls}");
+    }
     say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         say!("pauses  in writes around {count} leader kills: median {median} ms, longest {max} ms");

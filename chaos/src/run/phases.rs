@@ -21,7 +21,7 @@ use super::reconcile::reconcile;
 use super::settle::{converge, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
-use crate::client::Client;
+use crate::client::{Client, RestShare};
 use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
 use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
 use crate::faults;
@@ -66,7 +66,8 @@ pub(super) async fn run_phases(
         progress.say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
 
-    let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
+    let mut client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
+    client.rest_share = RestShare { share: scenario.traffic.shares.through_rest, seed: options.seed };
     let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
     open_all_series(&market, scenario).await?;
@@ -170,6 +171,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
             .map(|live| LiveFacts { skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(), ..live }),
         bounds: scenario.judge_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
+        requires_rest: scenario.traffic.uses_rest(),
         provoked: provoked(scenario),
         payments_shed: BTreeMap::new(),
         problems: Vec::new(),

@@ -24,6 +24,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_clients(scenario)?;
     check_faults(scenario)?;
     check_tls(scenario)?;
+    check_rest(scenario)?;
     check_incidents(scenario)?;
     disaster::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
@@ -191,6 +192,15 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
     let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
     ensure!(!(has_tls && changes_programs), "cluster.tls cannot be combined with an upgrade: feature level 0 has no roles");
+    Ok(())
+}
+
+fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    ensure!(
+        !(scenario.traffic.uses_rest() && changes_programs),
+        "traffic.shares.through_rest cannot be combined with an upgrade: release 0.1.0 has no REST"
+    );
     Ok(())
 }
 

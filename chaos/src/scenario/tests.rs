@@ -40,7 +40,7 @@ fn traffic_preset_fills_omitted_keys() {
     let (bridge, _) = Scenario::load("bridge").expect("built in");
     let (pause, _) = Scenario::load("pause-leader").expect("built in");
     assert_ne!(bridge.traffic.orders, pause.traffic.orders);
-    assert_eq!(bridge.traffic.shares, pause.traffic.shares);
+    assert_eq!(Shares { through_rest: Share::from_percent(30), ..bridge.traffic.shares }, pause.traffic.shares);
     let error = error_of(&smoke_with("[traffic]", "[traffic]\nlike = \"sunday\""));
     assert!(error.contains("ordinary") && error.contains("sunday"), "{error}");
     let error = error_of(&smoke_with("[traffic.shares]", "[traffic.shares]\ncancl = \"3%\""));
@@ -339,6 +339,14 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
     assert!(refusal("rolling-upgrade", add_fees).contains("shares.fee cannot be combined with an upgrade"));
     assert!(refusal("lose-majority", add_fees).contains("with a disaster"));
     assert!(refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs"));
+}
+
+#[test]
+fn rest_is_off_by_default_and_refused_in_an_upgrade() {
+    let (mut upgrade, _) = Scenario::load("rolling-upgrade").unwrap();
+    assert!(!upgrade.traffic.uses_rest());
+    upgrade.traffic.shares.through_rest = Share::from_percent(1);
+    assert!(check::check(&upgrade).unwrap_err().to_string().contains("through_rest cannot be combined with an upgrade"));
 }
 
 #[test]

@@ -99,6 +99,12 @@ impl Traffic {
         Some(Series { code: bulk.series.clone(), first_number: 1, capacity, face_value_idr, share: Share::default() })
     }
 
+    /// Whether some calls go through REST.
+    #[must_use]
+    pub fn uses_rest(&self) -> bool {
+        self.shares.through_rest > Share::default()
+    }
+
     /// Whether a payment's notification may never arrive.
     #[must_use]
     pub fn loses_notices(&self) -> bool {
@@ -145,6 +151,8 @@ pub struct Bulk {
 pub struct Shares {
     /// Buyers whose portal sends batches over a stream. The rest make unary calls.
     pub through_stream: Share,
+    /// Attempts of unary calls to the public API that go through REST instead of gRPC.
+    pub through_rest: Share,
     /// Charges that the gateway, Midtrans or Xendit, reports by webhook. The portal reports the
     /// rest.
     pub through_webhook: Share,

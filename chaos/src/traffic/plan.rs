@@ -227,6 +227,15 @@ mod tests {
     }
 
     #[test]
+    fn rest_changes_no_buyer() {
+        let (with_rest, _) = Scenario::load("casn2024-leader-kill").unwrap();
+        let mut without = with_rest.clone();
+        without.traffic.shares.through_rest = Share::default();
+        assert!(with_rest.traffic.uses_rest());
+        assert!((1..500).all(|number| buyer(&with_rest, 7, number, 0) == buyer(&without, 7, number, 0)));
+    }
+
+    #[test]
     fn ids_are_unique_and_order_ids_follow_time() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, u64::from(number))).collect();

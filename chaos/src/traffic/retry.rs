@@ -132,6 +132,7 @@ pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
 pub(crate) struct PendingRequest<'a> {
     market: &'a Workload,
     request: Option<Request>,
+    attempts: u32,
     in_flight: bool,
     is_unknown: bool,
 }
@@ -141,11 +142,13 @@ impl<'a> PendingRequest<'a> {
         if let Some(records) = &market.records {
             records.note_request(&request);
         }
-        Self { market, request: Some(request), in_flight: false, is_unknown: false }
+        Self { market, request: Some(request), attempts: 0, in_flight: false, is_unknown: false }
     }
 
-    /// Sends one attempt, and records whether its outcome is unknown.
+    /// Sends one attempt, through REST if the seed says so, and records whether its outcome is unknown.
     pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
+        let call = Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
+        self.attempts += 1;
         self.in_flight = true;
         let answer = self.market.client.send(call, beside).await;
         self.in_flight = false;

@@ -17,6 +17,7 @@ mod full_screen;
 mod installed;
 mod networks;
 mod real_drill;
+mod rest;
 mod run_tool;
 mod scenarios_hold;
 mod sizing;

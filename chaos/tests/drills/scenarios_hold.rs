@@ -17,7 +17,7 @@ use crate::support::requires::{has_disks, has_groups};
 use crate::support::{TOOL, exclusive, node_program, shared, verdict};
 
 /// Light traffic. The guards end a run that hangs.
-const BASE: &str = r#"
+pub const BASE: &str = r#"
 name = "short"
 hypothesis = "nothing is lost, doubled or wrong, and service comes back"
 
@@ -47,7 +47,7 @@ no_contact = "1min"
 "#;
 
 /// A temporary folder that is kept if the test fails.
-struct Evidence(TempDir);
+pub struct Evidence(TempDir);
 
 impl Drop for Evidence {
     fn drop(&mut self) {
@@ -60,7 +60,7 @@ impl Drop for Evidence {
 
 /// Runs the tool in a new folder, and asserts that it made one run and that safety held in it.
 /// Returns the folder and the run in it.
-fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
+pub fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
     node_program();
     let evidence = Evidence(tempfile::tempdir().unwrap());
     let folder = evidence.0.path();
@@ -154,7 +154,9 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     let _machine = exclusive();
     // The built-in scenario, with the light traffic and the timeouts of the other tests.
     let mut scenario: toml::Table = toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
-    scenario.extend(toml::from_str::<toml::Table>(&BASE.replace("nodes = 3", "nodes = 3\ntls = true")).unwrap());
+    let base =
+        BASE.replace("nodes = 3", "nodes = 3\ntls = true").replace("[traffic]", "[traffic]\nshares.through_rest = '30%'");
+    scenario.extend(toml::from_str::<toml::Table>(&base).unwrap());
     assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
     let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--keep-data"]);
     assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());

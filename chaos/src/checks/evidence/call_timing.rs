@@ -30,6 +30,7 @@ pub struct CallSummary {
     pub ended: OutcomeKind,
     pub known: Known,
     pub in_batch: bool,
+    pub through_rest: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,6 +99,7 @@ impl CallSummary {
             ended: op.answers.first().map_or(OutcomeKind::Unknown, OutcomeKind::of),
             known: standing,
             in_batch: invoke.batch != 0,
+            through_rest: invoke.through_rest,
         }
     }
 

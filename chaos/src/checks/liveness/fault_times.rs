@@ -227,7 +227,17 @@ mod tests {
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {
         let (at_ns, request) = (sent_ms * MS, Request::CancelOrder { order: [0; 16] });
         let purpose = Purpose::Traffic;
-        let invoke = Invoke { op: OpId(sent_ms), at_ns, intended_ns: at_ns, session: 1, node: 1, purpose, batch: 0, request };
+        let invoke = Invoke {
+            op: OpId(sent_ms),
+            at_ns,
+            intended_ns: at_ns,
+            session: 1,
+            node: 1,
+            purpose,
+            through_rest: false,
+            batch: 0,
+            request,
+        };
         CallSummary::of(&Op { nth: 0, invoke, answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }] })
     }
 

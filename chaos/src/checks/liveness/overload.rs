@@ -152,6 +152,7 @@ mod tests {
             ended: OutcomeKind::Written,
             known,
             in_batch: false,
+            through_rest: false,
         }
     }
 

@@ -134,6 +134,7 @@ mod tests {
             ended: OutcomeKind::NotDone,
             known,
             in_batch: false,
+            through_rest: false,
         }
     }
 

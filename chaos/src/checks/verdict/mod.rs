@@ -1,5 +1,6 @@
 //! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
+mod calls;
 mod gate;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use crate::history::{Phase, Purpose, Sizing};
 use crate::util::stats::MS;
 use crate::util::stats::{Spread, float, ms, percent, percentile, tenths};
 
+pub use calls::Calls;
 pub use gate::{FailOn, Objectives};
 
 /// Schema version of `verdict.json`. Fields are only ever added.
@@ -163,6 +165,9 @@ pub struct Verdict {
     #[serde(default)]
     pub footprints: Vec<Growth>,
     pub calls: Calls,
+    /// Those of `calls` that went through REST. Absent unless the run asked for REST.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest_calls: Option<Calls>,
     /// Latency of acknowledged writes, measured from their intended send time.
     pub latency_ms: Option<Latency>,
     /// Duration of the fsync probe on the machine's disk: a lower bound on write latency.
@@ -212,17 +217,6 @@ pub struct Pause {
     /// `null` if no pause was counted.
     pub max: Option<f64>,
     pub count: u64,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Calls {
-    pub total: u64,
-    pub written: u64,
-    pub read: u64,
-    pub refused: u64,
-    pub not_done: u64,
-    /// Calls whose outcome was unknown when the client gave up. Some got a late response.
-    pub unknown: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -284,7 +278,8 @@ impl Verdict {
             failures_2024,
             goodput: goodput(evidence),
             footprints: growths(evidence),
-            calls: calls(evidence),
+            calls: Calls::of(evidence.moments.iter()),
+            rest_calls: facts.requires_rest.then(|| Calls::of(evidence.moments.iter().filter(|call| call.through_rest))),
             latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
@@ -374,20 +369,6 @@ fn availability(evidence: &Evidence, writes: &[Acknowledged], traffic: &Range<u6
 #[must_use]
 pub const fn is_answered(call: &CallSummary) -> bool {
     !matches!(call.ended, OutcomeKind::NotDone | OutcomeKind::Unknown)
-}
-
-fn calls(evidence: &Evidence) -> Calls {
-    let mut calls = Calls { total: evidence.moments.len() as u64, ..Calls::default() };
-    for call in &evidence.moments {
-        match call.ended {
-            OutcomeKind::Written => calls.written += 1,
-            OutcomeKind::Read => calls.read += 1,
-            OutcomeKind::Refused | OutcomeKind::RefusedThere => calls.refused += 1,
-            OutcomeKind::NotDone => calls.not_done += 1,
-            OutcomeKind::Unknown => calls.unknown += 1,
-        }
-    }
-    calls
 }
 
 fn seconds(ns: u64) -> f64 {

@@ -21,7 +21,8 @@ const PAYMENTS_SHED: &str = "stampede_admission_shed_total{class=\"confirmation\
 pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
     let Some(address) = node.metrics() else { return Ok(None) };
     let asked = async {
-        let http = legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.address().door));
+        let http =
+            legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
         let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
         let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
         let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();

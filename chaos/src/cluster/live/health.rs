@@ -8,7 +8,7 @@ use hyper_util::rt::TokioExecutor;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{DRILL_IDS, first_status, in_drill, obstacle};
-use crate::client::NodeAddress;
+use crate::client::{NodeAddress, rest_problem};
 use crate::cluster::{ClusterFile, admin_client};
 use crate::host::network::Connector;
 use crate::limits;
@@ -59,9 +59,34 @@ impl Health {
             "{}",
             health.unreachable.first().map_or("there are no nodes", String::as_str)
         );
-        let responding = nodes.iter().filter(|node| health.statuses.iter().any(|it| it.node_id == u64::from(node.node)));
+        let responding = nodes.iter().filter(|node| health.has_status_of(node));
         health.webhook_problem = join_all(responding.map(webhook_problem)).await.into_iter().flatten().next();
         Ok(health)
+    }
+
+    /// Finds out whether a run can use REST. Returns the reason if it must go without, because the
+    /// file says so or a node predates REST.
+    ///
+    /// # Errors
+    /// A node should serve REST, but does not.
+    pub async fn reason_for_no_rest(&self, file: &ClusterFile) -> anyhow::Result<Option<String>> {
+        if !file.has_rest {
+            return Ok(Some("the cluster file has rest = false".to_owned()));
+        }
+        // Drill ledgers and REST came with the same release.
+        if let Some(old) = self.statuses.iter().find(|status| status.drill_id != DRILL_IDS.start) {
+            return Ok(Some(format!("node {} (version {}) has no REST", old.node_id, old.version)));
+        }
+        let responding = file.nodes.iter().filter(|node| self.has_status_of(&node.address));
+        let nodes: Vec<_> = responding.map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
+        match join_all(nodes.iter().map(rest_problem)).await.into_iter().flatten().next() {
+            Some(problem) => anyhow::bail!("{problem}; if a proxy passes only gRPC, set rest = false in the cluster file"),
+            None => Ok(None),
+        }
+    }
+
+    fn has_status_of(&self, node: &NodeAddress) -> bool {
+        self.statuses.iter().any(|status| status.node_id == u64::from(node.node))
     }
 
     /// The reason why no drill is possible with this file, if there is one.
@@ -151,6 +176,18 @@ mod tests {
         assert_eq!(health(|status| status.draining = true).problems(), ["node 1 is drained"]);
         assert_eq!(health(|status| status.members[0].heard = false).problems(), ["node 2 is not keeping up with the leader"]);
         assert_eq!(health(|status| status.members[0].lag_entries = u64::MAX).problems().len(), 1);
+    }
+
+    #[tokio::test]
+    async fn rest_is_left_out_only_for_an_old_node_or_if_the_file_says_so() {
+        // Nothing listens on this port.
+        let node = "[[nodes]]\nid = 1\nclient = '127.0.0.1:1'\nadmin = '127.0.0.1:1'";
+        let file = |keys: &str| ClusterFile::parse(format!("{keys}\n{node}"), std::path::Path::new(".")).unwrap();
+        let (current, old) = (health(|_| {}), health(|status| status.drill_id = 0));
+        assert!(current.reason_for_no_rest(&file("rest = false")).await.unwrap().unwrap().contains("rest = false"));
+        assert!(old.reason_for_no_rest(&file("")).await.unwrap().unwrap().contains("has no REST"));
+        let error = current.reason_for_no_rest(&file("")).await.unwrap_err().to_string();
+        assert!(error.contains("node 1 does not serve REST") && error.contains("set rest = false"), "{error}");
     }
 
     #[test]

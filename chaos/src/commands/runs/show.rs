@@ -113,6 +113,9 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
         )?;
     }
     writeln!(text)?;
+    if let Some(calls) = verdict.rest_calls {
+        writeln!(text, "REST      {calls}")?;
+    }
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let [median, max] = [median, max].map(duration);
         writeln!(text, "pauses    in writes around {count} leader kills: median {median}, longest {max}")?;

@@ -22,6 +22,8 @@ pub struct Dialer {
     namespace: Option<Namespace>,
     /// For a cluster with TLS. [`super::Connector`] uses it.
     pub(super) identity: Option<Identity>,
+    /// The caller speaks only HTTP/1.1.
+    pub(super) speaks_http1: bool,
     /// For a node that the tool did not start.
     pub(crate) external: Option<External>,
 }
@@ -31,7 +33,7 @@ pub struct Dialer {
 pub(crate) struct External {
     /// The drill whose ledger every call uses. `None` selects the real ledger.
     pub(crate) drill_id: Option<u64>,
-    /// The `authorization` header of every gRPC call.
+    /// The `authorization` header of every gRPC and REST call.
     pub(crate) authorization: Option<HeaderValue>,
     /// The webhook port has no TLS, even if the other ports do.
     pub(crate) has_plain_webhook: bool,
@@ -62,10 +64,15 @@ impl Dialer {
         Self { external: Some(external), ..self.clone() }
     }
 
+    /// The same dialer, for a client that speaks HTTP/1.1.
+    pub(crate) fn for_http1(&self) -> Self {
+        Self { speaks_http1: true, ..self.clone() }
+    }
+
     /// The same dialer, for the webhook port.
     pub(crate) fn for_webhooks(&self) -> Self {
         let is_plain = self.external.as_ref().is_some_and(|external| external.has_plain_webhook);
-        self.clone().with_identity(self.identity.clone().filter(|_| !is_plain))
+        self.for_http1().with_identity(self.identity.clone().filter(|_| !is_plain))
     }
 
     pub(crate) fn drill_id(&self) -> Option<u64> {

@@ -26,6 +26,9 @@ use tower_service::Service;
 use super::Dialer;
 use super::dialer::authority;
 
+/// The ALPN name of HTTP/1.1.
+const HTTP1: &[u8] = b"http/1.1";
+
 /// The roles in which the tool calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -68,8 +71,7 @@ pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow:
         }
         None => builder.with_no_client_auth(),
     };
-    // Each port speaks only one of the two.
-    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    config.alpn_protocols = vec![b"h2".to_vec(), HTTP1.to_vec()];
     // A resumed session would skip the certificates that a drill is meant to test.
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))
@@ -145,7 +147,9 @@ impl Connector {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = server_name.clone().map_or_else(|| ServerName::try_from(host.to_owned()), Ok).map_err(io::Error::other)?;
         let config = Arc::clone(&configs.borrow()[*role as usize]);
-        Ok(Box::new(TlsConnector::from(config).connect(name, tcp).await?))
+        // A port that speaks both prefers HTTP/2.
+        let protocols = if self.0.speaks_http1 { vec![HTTP1.to_vec()] } else { config.alpn_protocols.clone() };
+        Ok(Box::new(TlsConnector::from(config).with_alpn(protocols).connect(name, tcp).await?))
     }
 
     /// Whether the server says that it does not trust the CA of the client's certificate. With TLS

@@ -252,7 +252,8 @@ fn reports_match_the_verdict() {
 /// Appends a call after all others, before the end mark.
 fn append(run: &mut Run, at_ns: u64, purpose: Purpose, request: Request, ended_ns: u64, outcome: Outcome) -> OpId {
     let op = OpId(run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1);
-    let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 5_000, node: 1, purpose, batch: 0, request };
+    let invoke =
+        Invoke { op, at_ns, intended_ns: at_ns, session: 5_000, node: 1, purpose, through_rest: false, batch: 0, request };
     let end = run.records.len() - 1;
     run.records.insert(end, Record::Invoke(invoke));
     run.records.insert(end + 1, Record::Return(Return { op, at_ns: ended_ns, outcome }));

@@ -17,7 +17,7 @@ use stampede_chaos::host::undo::{Undo, pending};
 use crate::support::proxy::Relays;
 use crate::support::{Killed, TOOL, node_program, shared, until, verdict, watchdog_of};
 
-/// Ten seconds of light traffic, some of it by webhook; one leader killed, one paused.
+/// Ten seconds of light traffic, some of it by REST and webhook; one leader killed, one paused.
 const SHORT: &str = r#"
 name = "found"
 hypothesis = "a cluster that runs already holds"
@@ -47,6 +47,7 @@ repeat_delay_max = "200ms"
 
 [traffic.shares]
 through_stream = "40%"
+through_rest = "30%"
 through_webhook = "20%"
 forged_notice = "10%"
 repeated_notice = "10%"

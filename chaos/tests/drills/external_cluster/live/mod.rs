@@ -79,6 +79,7 @@ impl LiveCluster {
         assert!(run.join("run.json").exists(), "{}", text(&output));
         assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
         assert!(text(&output).contains("narrowed    V13: "), "{}", text(&output));
+        assert!(verdict_of(&run).rest_calls.is_some_and(|calls| calls.written > 0), "{}", text(&output));
         run
     }
 

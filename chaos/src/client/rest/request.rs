@@ -1,0 +1,64 @@
+//! The path and JSON body of each REST call.
+
+use serde_json::{Value, json};
+
+use crate::client::convert;
+use crate::history::{Consistency, Digest, Request, order_text, series_text};
+
+/// Returns the path with its query, and the body of a POST.
+pub(super) fn route(request: &Request) -> (String, Option<Value>) {
+    let of_order = |order, rest: &str| format!("/v1/orders/{}{rest}", order_text(order));
+    match request {
+        Request::PlaceOrder { order, account, series, quantity } => {
+            let body = json!({
+                "order_id": order_text(*order), "account_id": **account, "series_code": series_text(*series),
+                "quantity": quantity,
+            });
+            ("/v1/orders".to_owned(), Some(body))
+        }
+        Request::RecordPayment { .. } => {
+            let payment = convert::record_payment(request);
+            let body = json!({
+                "gateway": payment.gateway, "payment_id": payment.payment_id, "order_id": payment.order_id,
+                "amount_idr": payment.amount_idr, "fee_idr": payment.fee_idr, "other_ids": payment.other_ids,
+                "exclusive_id": payment.exclusive_id,
+            });
+            ("/v1/payments".to_owned(), Some(body))
+        }
+        Request::CancelOrder { order } => (of_order(*order, "/cancel"), Some(json!({}))),
+        Request::VoidOrder { order } => (of_order(*order, "/void"), Some(json!({}))),
+        Request::StampDocument { order, document } => {
+            (of_order(*order, "/stamps"), Some(json!({ "document_sha256": hex(document) })))
+        }
+        Request::GetOrder { order, consistency } => (of_order(*order, query(*consistency)), None),
+        Request::GetPayment { payment, consistency } => {
+            let (gateway, payment_id) = (escaped(&payment.gateway), escaped(&payment.payment_id));
+            (format!("/v1/payments/{gateway}/{payment_id}{}", query(*consistency)), None)
+        }
+        Request::VerifySerial { code, consistency, document } => {
+            let document = document.map(|digest| format!("&document_sha256={}", hex(&digest))).unwrap_or_default();
+            (format!("/v1/stamps/{}{}{document}", escaped(code), query(*consistency)), None)
+        }
+        other => unreachable!("only calls of the public API go through REST: {other:?}"),
+    }
+}
+
+const fn query(consistency: Consistency) -> &'static str {
+    match consistency {
+        Consistency::Linearizable => "?consistency=linearizable",
+        Consistency::Stale => "?consistency=stale",
+    }
+}
+
+fn hex(digest: &Digest) -> String {
+    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Percent-encodes a path segment (RFC 3986, section 2).
+fn escaped(segment: &str) -> String {
+    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
+    segment
+        .bytes()
+        .map(|byte| if is_unreserved(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
+        .collect()
+}

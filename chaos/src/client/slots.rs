@@ -1,0 +1,41 @@
+//! The concurrency limits of a node's connections.
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+
+use super::{Call, Transport, of_clerks, of_operators, rest};
+use crate::history::Request;
+use crate::limits;
+
+/// One limit for each gRPC connection, and for each pool of HTTP/1.1 connections. A call holds its
+/// slot until the response, even if its caller no longer waits.
+pub(super) struct ConnectionSlots {
+    public: Arc<Semaphore>,
+    gateways: Arc<Semaphore>,
+    operators: Arc<Semaphore>,
+    webhook: Arc<Semaphore>,
+    rest_portal: Arc<Semaphore>,
+    rest_clerk: Arc<Semaphore>,
+}
+
+impl ConnectionSlots {
+    pub(super) fn new(connection_calls_max: u32) -> Self {
+        let slots = |count: u32| Arc::new(Semaphore::new(count as usize));
+        let [public, gateways, operators] = [connection_calls_max; 3].map(slots);
+        let [rest_portal, rest_clerk] = [connection_calls_max.min(limits::REST_CALLS_IN_FLIGHT_MAX); 2].map(slots);
+        Self { public, gateways, operators, webhook: slots(limits::WEBHOOKS_IN_FLIGHT_MAX), rest_portal, rest_clerk }
+    }
+
+    /// The limit of the connection that carries this call.
+    pub(super) fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
+        match (call.way, &call.request) {
+            (Transport::Webhook(_) | Transport::ReversalWebhook(..), _) => &self.webhook,
+            (Transport::Rest { .. }, request) if rest::is_about_payment(request) => &self.rest_clerk,
+            (Transport::Rest { .. }, _) => &self.rest_portal,
+            (_, Request::RecordPayment { .. }) => &self.gateways,
+            (_, of_operators!() | of_clerks!()) => &self.operators,
+            _ => &self.public,
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! `traffic.shares.through_rest`: a short drill whose calls go through both REST and gRPC.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs;
+use std::process::Command;
+
+use stampede_chaos::checks::verdict::Verdict;
+use stampede_chaos::history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
+
+use crate::scenarios_hold::{BASE, run_safely};
+use crate::support::{TOOL, shared};
+
+/// Every kind of call is frequent, so that a few hundred buyers make each through REST.
+const KILL_WITH_REST: &str = r#"
+[traffic.shares]
+through_rest = "50%"
+through_stream = "0%"
+cancel = "20%"
+void = "30%"
+stamp = "40%"
+ask_payment = "30%"
+verify_serial = "30%"
+fee = "20%"
+reversal = "10%"
+
+[phases]
+warm_up = "2s"
+faults = "5s"
+settle = "2s"
+
+[faults]
+at = [{ kind = "kill-leader", at = "500ms", lasts = "2s" }]
+
+[required]
+kill-leader = 1
+"#;
+
+fn kind(request: &Request) -> String {
+    format!("{request:?}").split(' ').next().unwrap().to_owned()
+}
+
+#[test]
+fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
+    let _machine = shared();
+    let scenario = format!("{BASE}{KILL_WITH_REST}").replace("[clients]", "[clients]\ndeadline_on_wire = '50%'");
+    let (_evidence, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
+
+    let (mut rest_calls, mut last_of_session) = (HashMap::new(), HashMap::<u32, Invoke>::new());
+    let (mut answered, mut retries) = (BTreeSet::new(), BTreeSet::new());
+    for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
+        match record.unwrap() {
+            Record::Invoke(call) => {
+                rest_calls.extend(call.through_rest.then(|| (call.op, kind(&call.request))));
+                let before = last_of_session.insert(call.session, call.clone());
+                let before = before.filter(|before| call.purpose == Purpose::Retry && before.request == call.request);
+                retries.extend(before.map(|before| (before.through_rest, call.through_rest)));
+            }
+            Record::Return(end) if matches!(end.outcome, Outcome::Written(_) | Outcome::Read(_)) => {
+                answered.extend(rest_calls.get(&end.op).cloned());
+            }
+            _ => {}
+        }
+    }
+    let kinds = "CancelOrder GetOrder GetPayment PlaceOrder RecordPayment StampDocument VerifySerial VoidOrder";
+    assert_eq!(Vec::from_iter(answered).join(" "), kinds);
+    assert!(retries.contains(&(true, false)) && retries.contains(&(false, true)), "retries cross both ways: {retries:?}");
+
+    let verdict: Verdict = serde_json::from_slice(&fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let rest = verdict.rest_calls.unwrap();
+    assert_eq!((rest.total, verdict.leader_kills), (rest_calls.len() as u64, 1));
+    assert!(rest.not_done + rest.unknown > 0, "the kill hit calls through REST: {rest}");
+    assert!(rest.refused > 0 && rest.total < verdict.calls.total, "{rest}");
+    assert!(fs::read_to_string(run.join("report.html")).unwrap().contains("calls through REST"));
+    let shown = Command::new(TOOL).arg("show").arg(&run).output().unwrap();
+    assert!(String::from_utf8_lossy(&shown.stdout).contains(&format!("REST      {rest}")), "{shown:?}");
+}
