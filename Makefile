@@ -64,6 +64,9 @@ PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
+PYTHON_SOURCES += examples/purchase.py
+# The generated client of the example, for the type checker.
+PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
 # The latest release, from which `make upgrade-drill` upgrades.
 RELEASED_COMMIT := f9fcc7e
@@ -91,7 +94,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres python-tools
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -119,7 +122,7 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs grpcurl kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs grpcurl curl kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# Some tests run the other package's program, which cargo builds only for a test of that package.
 	$(CARGO) test $(ALL) --no-run --test tidy --test checker
 	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
@@ -133,9 +136,11 @@ cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
 verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) ## Check format, lints, docs and licences; writes nothing to the tree
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
-	shellcheck .ci/* cluster-config/containers/image.sh
-	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES)
-	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_SOURCES)
+	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh
+	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES) tests/cluster/integrating
+	mkdir -p $(PYTHON_STUBS) && PATH="$(PYTHON_TOOLS)/bin:$$PATH" python3 -m grpc_tools.protoc --proto_path=proto \
+	  --mypy_out=quiet:$(PYTHON_STUBS) --mypy_grpc_out=quiet:$(PYTHON_STUBS) stampede/v1/issuance.proto
+	MYPYPATH=$(PYTHON_STUBS) $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_SOURCES)
 	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
 	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
@@ -284,6 +289,11 @@ python-tools:
 
 seaweedfs:
 	@.ci/prebuilt-tool seaweedfs $(SEAWEEDFS_VERSION) $(SEAWEEDFS) weed version || true
+
+# For the REST example.
+curl:
+	@.ci/need curl curl curl curl || true
+	@.ci/need jq jq jq jq || true
 
 grpcurl:
 	@.ci/prebuilt-tool grpcurl $(GRPCURL_VERSION) $(GRPCURL) grpcurl -version || true

@@ -10,6 +10,7 @@ mod cli;
 #[cfg(target_os = "linux")]
 mod containers;
 mod failures;
+mod integrating;
 #[cfg(target_os = "linux")]
 mod kubernetes;
 mod lifecycle;
@@ -23,4 +24,3 @@ mod supervised;
 mod unsent;
 #[cfg(feature = "drill-controls")]
 mod upgrade;
-mod webhooks;

@@ -118,7 +118,7 @@ fn payment_recorded_by_runbook_matches_later_notification() {
     let noted = log.lines().find(|line| line.contains("\"event\":\"webhook_notice\"")).unwrap();
     let noted: Value = serde_json::from_str(noted).unwrap();
     let (gateway, payment_id) = noted["payment"].as_str().unwrap().split_once('/').unwrap();
-    let runbook = include_str!("../../cluster-config/monitoring/runbooks/StampedePaymentNoticesUnrecorded.md");
+    let runbook = include_str!("../../../cluster-config/monitoring/runbooks/StampedePaymentNoticesUnrecorded.md");
     let command = runbook.lines().find_map(|line| line.strip_prefix("stampede order pay ")).unwrap();
     let words = command.split(' ').map(|word| match word {
         "ORDER_ID" => noted["order"].as_str().unwrap(),

@@ -24,7 +24,7 @@ use tonic::{Code, Status};
 use crate::harness::{Cluster, until};
 
 /// A CA in a folder, made with the product's commands.
-struct Ca(PathBuf);
+pub(crate) struct Ca(PathBuf);
 
 impl Ca {
     fn new(folder: PathBuf, cluster: &str) -> Self {
@@ -82,7 +82,7 @@ fn start(cluster: &mut Cluster) {
     until("all nodes have the series", || cluster.same_digest());
 }
 
-fn secure(nodes: usize) -> (Cluster, Ca) {
+pub(crate) fn secure(nodes: usize) -> (Cluster, Ca) {
     let (mut cluster, ca) = configured(nodes);
     start(&mut cluster);
     (cluster, ca)

@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""Buys a stamp for each document over gRPC, and keeps going while nodes fail.
+
+Usage: purchase.py [DOCUMENT ...]
+
+README.md says how to generate the stubs, and lists the settings.
+"""
+
+import hashlib
+import os
+import random
+import socket
+import sys
+import time
+import uuid
+from pathlib import Path
+from typing import TypeVar, cast
+
+import grpc
+from google.rpc import error_details_pb2  # type: ignore[import-untyped]
+from grpc_status import rpc_status
+from stampede.v1 import issuance_pb2 as api
+from stampede.v1.issuance_pb2_grpc import IssuanceServiceStub
+
+ATTEMPT_TIMEOUT_S = 2.0
+RETRY_FOR_S = 120.0
+BACKOFF_MIN_S = 0.05
+BACKOFF_MAX_S = 2.0
+
+Request = TypeVar("Request")
+Response = TypeVar("Response")
+
+
+class PurchaseError(Exception):
+    """The purchase cannot go on."""
+
+
+def connect(key_file: str | None) -> IssuanceServiceStub:
+    """Opens a channel to all nodes, with connections that no other channel shares."""
+    addresses = []
+    for server in os.getenv("STAMPEDE_SERVER", "127.0.0.1:7700,127.0.0.1:7710,127.0.0.1:7720").split(","):
+        host, _, port = server.strip().partition(":")
+        addresses.append(f"{socket.gethostbyname(host)}:{port or 7700}")
+    target = "ipv4:" + ",".join(addresses)
+    options = [
+        # An `ipv4:A,B,C` target needs this option. Without it gRPC sends "A,B,C" as the authority,
+        # and the server's HTTP/2 library rejects an authority with several ports. With TLS, this
+        # is also the name that every node's certificate must have.
+        ("grpc.default_authority", os.getenv("STAMPEDE_TLS_NAME", "localhost")),
+        # Each attempt goes to the next node that is connected.
+        ("grpc.lb_policy_name", "round_robin"),
+        # By default, channels with the same target and options share their connections.
+        ("grpc.use_local_subchannel_pool", 1),
+        # By default, a node that is back may stay unused for two minutes.
+        ("grpc.max_reconnect_backoff_ms", 2000),
+    ]
+    tls_dir = os.getenv("STAMPEDE_TLS_DIR")
+    if not tls_dir:
+        if key_file:
+            raise PurchaseError("an API key needs TLS: set STAMPEDE_TLS_DIR to a folder with ca.crt")
+        return IssuanceServiceStub(grpc.insecure_channel(target, options))
+    credentials = grpc.ssl_channel_credentials(Path(tls_dir, "ca.crt").read_bytes())
+    if key_file:
+        bearer = grpc.access_token_call_credentials(Path(key_file).read_text().strip())
+        credentials = grpc.composite_channel_credentials(credentials, bearer)
+    return IssuanceServiceStub(grpc.secure_channel(target, credentials, options))
+
+
+def classify(error: grpc.RpcError) -> tuple[str, str, float]:
+    """Returns an error's reason, its effect, and the seconds that the server asks to wait."""
+    info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
+    if status := rpc_status.from_call(cast(grpc.Call, error)):
+        for detail in status.details:
+            # Each leaves its argument unchanged if the detail has another type.
+            detail.Unpack(info)
+            detail.Unpack(retry)
+    if info.domain != "stampede":
+        # It comes from the connection or the library, so its code says nothing about the effect.
+        return error.code().name, "unknown", 0.0
+    return info.reason, info.metadata.get("effect", "unknown"), retry.retry_delay.ToMilliseconds() / 1000
+
+
+def call(method: "grpc.UnaryUnaryMultiCallable[Request, Response]", request: Request) -> Response:
+    """Sends the same request until it has a result or is refused."""
+    deadline, backoff_s = time.monotonic() + RETRY_FOR_S, BACKOFF_MIN_S
+    in_doubt = False
+    while True:
+        try:
+            return method(request, timeout=ATTEMPT_TIMEOUT_S)
+        except grpc.RpcError as error:
+            reason, effect, retry_after_s = classify(error)
+            # A later error does not undo an attempt whose effect is unknown.
+            in_doubt |= effect == "unknown"
+            if effect == "none" or time.monotonic() > deadline:
+                doubt = "; an attempt may have taken effect, so look it up by its id" if in_doubt else ""
+                raise PurchaseError(f"{reason}: {error.details()}{doubt}") from error
+        # The jitter keeps the clients of one outage from returning all at once.
+        delay_s = max(retry_after_s, random.uniform(backoff_s / 2, backoff_s))
+        print(f"{reason} (effect {effect}): retrying in {delay_s:.2f} s", file=sys.stderr)
+        time.sleep(delay_s)
+        backoff_s = min(2 * backoff_s, BACKOFF_MAX_S)
+
+
+def new_order_id() -> str:
+    """Returns a UUID of version 7: the time, then random bits. Python 3.14 has uuid.uuid7."""
+    time_and_version = (time.time_ns() // 1_000_000) << 4 | 7
+    return str(uuid.UUID(int=time_and_version << 76 | uuid.uuid4().int % (1 << 76)))
+
+
+def purchase(portal: IssuanceServiceStub, gateway: IssuanceServiceStub, document: Path) -> None:
+    sha256 = hashlib.sha256(document.read_bytes()).digest()
+    # A real portal stores this id before the first attempt, so that it can resume after a crash.
+    order_id = new_order_id()
+    print(f"order    {order_id}", flush=True)
+    order = api.PlaceOrderRequest(order_id=order_id, account_id="shop.buyer-1", series_code="CPN", quantity=1)
+    amount_idr = call(portal.PlaceOrder, order).amount_idr
+
+    # In production the gateway's webhook records the payment.
+    payment = api.RecordPaymentRequest(
+        gateway="bank", payment_id=f"pay-{order_id}", order_id=order_id, amount_idr=amount_idr
+    )
+    outcome = call(gateway.RecordPayment, payment).outcome
+    # A payment that issues no stamps is recorded too, as a refund due.
+    if outcome != api.PAYMENT_OUTCOME_APPLIED:
+        raise PurchaseError(f"the payment issued no stamps: {api.PaymentOutcome.Name(outcome)}")
+
+    stamp = call(portal.StampDocument, api.StampDocumentRequest(order_id=order_id, document_sha256=sha256))
+    print(f"stamp    {stamp.code}")
+    found = call(portal.VerifySerial, api.VerifySerialRequest(code=stamp.code, document_sha256=sha256))
+    print(f"verified {api.SerialStatus.Name(found.status)}, on this document: {found.document_matches}")
+
+
+def main() -> None:
+    portal_key = os.getenv("STAMPEDE_API_KEY_FILE")
+    # A node slows down a connection whose orders it sheds, so payments have their own.
+    portal, gateway = connect(portal_key), connect(os.getenv("GATEWAY_API_KEY_FILE") or portal_key)
+    for document in sys.argv[1:] or [__file__]:
+        purchase(portal, gateway, Path(document))
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (PurchaseError, OSError) as error:
+        sys.exit(f"error: {error}")

@@ -1,0 +1,229 @@
+//! The programs in `examples/`, the commands of the integrator's guide, and stock grpcio.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+
+use serde_json::Value;
+
+use crate::harness::{Cluster, until};
+use crate::security::secure;
+use crate::support::skip;
+
+const PURCHASES: usize = 40;
+
+fn repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+}
+
+/// The shell commands in a page of the manual, after this heading.
+fn blocks(page: &str, heading: &str) -> Vec<String> {
+    let text = fs::read_to_string(repository(page)).unwrap();
+    let blocks = text.split_once(heading).unwrap().1.split("```sh\n").skip(1);
+    blocks.map(|block| block.split("```").next().unwrap().to_owned()).collect()
+}
+
+#[track_caller]
+fn succeeds(command: &mut Command) -> String {
+    let Output { status, stdout, stderr } = command.output().unwrap();
+    let printed = String::from_utf8(stdout).unwrap();
+    assert!(status.success(), "{command:?}: {status}\n{printed}{}", String::from_utf8_lossy(&stderr));
+    printed
+}
+
+#[track_caller]
+fn assert_fails(command: &mut Command, cause: &str) {
+    let output = command.output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && said.contains(cause) && !said.contains("retrying"), "{command:?}: {said}");
+}
+
+fn has(what: &str, check: &str) -> bool {
+    let is_there = Command::new("sh").args(["-c", check]).output().unwrap().status.success();
+    if !is_there {
+        skip(what);
+    }
+    is_there
+}
+
+fn has_curl() -> bool {
+    has("curl or jq", "curl --version && jq --version")
+}
+
+/// A program that runs in the cluster's folder, and knows all of its nodes.
+fn client(cluster: &Cluster, program: impl AsRef<Path>) -> Command {
+    let mut command = Command::new(program.as_ref());
+    for setting in ["STAMPEDE_TLS_DIR", "STAMPEDE_TLS_NAME", "STAMPEDE_API_KEY_FILE", "GATEWAY_API_KEY_FILE"] {
+        command.env_remove(setting);
+    }
+    command.current_dir(cluster.path("")).env("STAMPEDE_SERVER", servers(cluster)).env("no_proxy", "*");
+    command
+}
+
+fn servers(cluster: &Cluster) -> String {
+    cluster.nodes().into_iter().map(|node| cluster.client_address(node)).collect::<Vec<_>>().join(",")
+}
+
+/// A copy of `examples/purchase.py`, with the stubs that the README's command generates.
+struct Python(tempfile::TempDir);
+
+impl Python {
+    fn new() -> Option<Self> {
+        has("grpcio", "python3 -c 'import grpc_status, grpc_tools'").then_some(())?;
+        let python = Self(tempfile::tempdir().unwrap());
+        fs::create_dir(python.folder()).unwrap();
+        fs::copy(repository("examples/purchase.py"), python.example()).unwrap();
+        std::os::unix::fs::symlink(repository("proto"), python.0.path().join("proto")).unwrap();
+        let generate = blocks("examples/README.md", "## Python").into_iter().find(|block| block.contains("protoc")).unwrap();
+        succeeds(Command::new("sh").args(["-ec", &generate]).current_dir(&python.0));
+        Some(python)
+    }
+
+    fn folder(&self) -> PathBuf {
+        self.0.path().join("examples")
+    }
+
+    fn example(&self) -> PathBuf {
+        self.folder().join("purchase.py")
+    }
+
+    fn test_script(&self, name: &str) -> Command {
+        let mut command = Command::new("python3");
+        command.arg(repository("tests/cluster/integrating").join(name)).env("PYTHONPATH", self.folder()).env("no_proxy", "*");
+        command
+    }
+}
+
+/// A process that ends with the test.
+struct Killed(Child);
+
+impl Drop for Killed {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// The values on the lines that an example starts with this word.
+fn values<'a>(printed: &'a str, word: &str) -> Vec<&'a str> {
+    printed.lines().filter_map(|line| Some(line.strip_prefix(word)?.trim())).collect()
+}
+
+/// Asserts that the ledger has exactly the printed orders, each with one payment and its printed
+/// stamp.
+fn assert_each_issued_once(cluster: &Cluster, printed: &str) {
+    let (orders, codes) = (values(printed, "order"), values(printed, "stamp"));
+    let rows = |what| cluster.json(None, &[what, "list"]).as_array().unwrap().len();
+    assert_eq!([rows("order"), rows("payment"), rows("refund"), codes.len()], [orders.len(), orders.len(), 0, orders.len()]);
+    for (order, code) in orders.iter().zip(codes) {
+        let stamp = cluster.json(None, &["stamp", "verify", code]);
+        assert_eq!((&stamp["status"], &stamp["order_id"]), (&Value::from("stamped"), &Value::from(*order)), "{stamp}");
+    }
+    let verified = values(printed, "verified");
+    assert!(verified.iter().all(|line| line.to_lowercase().ends_with("stamped, on this document: true")), "{printed}");
+    assert_eq!(verified.len(), orders.len());
+    let series = cluster.json(None, &["series", "list"]);
+    assert_eq!(series[0]["issued"], orders.len(), "{series}");
+}
+
+#[test]
+fn curl_example_makes_a_purchase() {
+    if !has_curl() {
+        return;
+    }
+    let cluster = Cluster::running();
+    let example = || client(&cluster, repository("examples/purchase.sh"));
+    assert_fails(example().arg("no such file"), "no such file");
+    assert_fails(example().env("STAMPEDE_API_KEY_FILE", "shop.key"), "needs TLS");
+    let printed = succeeds(&mut example());
+    assert_each_issued_once(&cluster, &printed);
+    assert!(fs::read(cluster.path(values(&printed, "QR image")[0])).unwrap().starts_with(b"\x89PNG"));
+}
+
+#[test]
+fn python_example_survives_a_leader_kill() {
+    let Some(python) = Python::new() else { return };
+    let mut cluster = Cluster::running();
+    let leader = cluster.until_leader();
+    let follower = leader % 3 + 1;
+    let [stdout, stderr] = ["purchase.out", "purchase.err"].map(|name| cluster.path(name));
+    let read = |path: &Path| fs::read_to_string(path).unwrap();
+
+    // The last document is standard input, so the example cannot finish until that is closed.
+    let mut command = client(&cluster, python.example());
+    command.args(vec![python.example(); PURCHASES - 1]).arg("/dev/stdin").stdin(Stdio::piped());
+    command.stdout(fs::File::create(&stdout).unwrap()).stderr(fs::File::create(&stderr).unwrap());
+    let mut example = Killed(command.spawn().unwrap());
+    until("the example has made a few purchases", || {
+        assert_eq!(example.0.try_wait().unwrap(), None, "{}", read(&stderr));
+        values(&read(&stdout), "stamp").len() >= 3
+    });
+
+    // With a follower paused too, no election can end before the example has had to retry.
+    cluster.kill(leader);
+    cluster.signal(follower, "-STOP");
+    let retries_before = read(&stderr).matches("retrying").count();
+    drop(example.0.stdin.take());
+    until("the example retries", || read(&stderr).matches("retrying").count() > retries_before);
+    assert!(values(&read(&stdout), "verified").len() < PURCHASES);
+    cluster.signal(follower, "-CONT");
+
+    until("the example ends", || example.0.try_wait().unwrap().is_some());
+    assert!(example.0.wait().unwrap().success(), "{}", read(&stderr));
+    assert_eq!(values(&read(&stdout), "order").len(), PURCHASES);
+    assert_each_issued_once(&cluster, &read(&stdout));
+}
+
+#[test]
+fn python_example_retries_by_effect() {
+    let Some(python) = Python::new() else { return };
+    succeeds(&mut python.test_script("test_retries.py"));
+}
+
+#[test]
+fn examples_take_tls_and_the_keys_of_the_readme() {
+    let (Some(python), true) = (Python::new(), has_curl()) else { return };
+    let (cluster, _ca) = secure(3);
+    let setup = blocks("examples/README.md", "## Settings").remove(0);
+    let (keys, settings) = setup.split_once("export ").unwrap();
+    for line in keys.lines().filter(|line| !line.is_empty()) {
+        let line = line.replace("--file ", &format!("--file {}", cluster.path("").display()));
+        cluster.json(None, &line.split(' ').skip(1).collect::<Vec<_>>());
+    }
+    until("every node knows the keys", || cluster.same_digest());
+    let settings = || settings.split_whitespace().filter_map(|setting| setting.split_once('='));
+    let mut printed = String::new();
+    for example in [repository("examples/purchase.sh"), python.example()] {
+        printed += &succeeds(client(&cluster, &example).envs(settings()));
+        assert_fails(client(&cluster, &example).env("STAMPEDE_TLS_DIR", "certs"), "CREDENTIALS_INVALID");
+    }
+    assert_each_issued_once(&cluster, &printed);
+}
+
+#[test]
+fn stock_grpc_compresses_and_is_told_about_its_authority() {
+    let Some(python) = Python::new() else { return };
+    let cluster = Cluster::running();
+    let call = |args: &[&str]| succeeds(python.test_script("stock_call.py").args(args));
+    assert_eq!(call(&[&cluster.client_address(1), "gzip"]), "20000\n");
+
+    let is_logged = || cluster.nodes().into_iter().any(|node| cluster.log(node).contains("grpc.default_authority"));
+    assert!(!is_logged());
+    assert_eq!(call(&[&format!("ipv4:{}", servers(&cluster))]), "INTERNAL\n");
+    until("a node's log names the option", is_logged);
+}
+
+#[test]
+fn commands_of_the_guide_print_what_it_says() {
+    if !has_curl() {
+        return;
+    }
+    let cluster = Cluster::running();
+    let script = blocks("docs/integrating.md", "## A purchase, step by step").concat();
+    let script = script.replace("127.0.0.1:7700", &cluster.client_address(1));
+    let printed = succeeds(client(&cluster, "bash").args(["-euo", "pipefail", "-c", &script]));
+    let expected: Vec<&str> = script.lines().filter_map(|line| line.strip_prefix("# ")).collect();
+    assert_eq!(printed.lines().collect::<Vec<_>>(), expected);
+    assert!(fs::read(cluster.path("stamp.png")).unwrap().starts_with(b"\x89PNG"));
+    assert!(fs::read_to_string(cluster.path("stamp.svg")).unwrap().contains("<svg"));
+}

@@ -1,0 +1,4 @@
+//! Tests of what other systems send: the examples, stock clients, and gateways' webhooks.
+
+mod examples;
+mod webhooks;
