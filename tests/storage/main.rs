@@ -9,7 +9,6 @@ mod data_dir;
 mod digest;
 mod drills;
 mod golden;
-mod indexes;
 mod ledger;
 mod ledger_recovery;
 mod log;

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId,
+    AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId,
     PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use stampede::storage::{
     ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore, LogPosition, LogRecord,
-    LogStore, LogWrite, Membership, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec,
+    LogStore, LogWrite, Membership, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
 };
 
 /// Small and seeded: the entries of a seed are the same on every machine.
@@ -164,13 +164,21 @@ impl Twin {
         entries.iter().map(apply).collect()
     }
 
-    /// Writes an entry's records as release 0.1.0 does, through the write-ahead log. It leaves out
-    /// the indexes.
+    /// Writes an entry's records as release 0.1.0 does, through the write-ahead log. Of the indexes,
+    /// it writes those of documents and of refunds due.
     pub(crate) fn apply_as_released(&mut self, db: &rocksdb::DB, entry: &CommittedEntry) {
         let Ok(applied) = apply_entry(&mut Overlay::new(&self.ledger), &mut self.meta, entry);
         let mut batch = rocksdb::WriteBatch::default();
         applied.records.iter().chain([&applied.audit]).for_each(|record| batch.put(&record.key, &record.value));
-        batch.put(stampede::storage::keys::META, codec::encode_meta(&self.meta));
+        for edit in &applied.edits {
+            match &edit.after {
+                Change::Stamping(it) => batch.put(keys::document(it.series, it.number), it.document.as_bytes()),
+                Change::Refund(it) if it.settled.is_none() => batch.put(keys::refund_due(it.due), keys::refund(&it.payment)),
+                Change::Refund(it) => batch.delete(keys::refund_due(it.due)),
+                _ => {}
+            }
+        }
+        batch.put(keys::META, codec::encode_meta(&self.meta));
         db.write(batch).unwrap();
         applied.edits.into_iter().for_each(|edit| self.ledger.absorb(edit.after));
     }

@@ -68,8 +68,8 @@ impl RocksView {
         self.page(gateway.map_or_else(all, keys::payments_of), from, size, |_, value| pick(decode_payment(value)?))
     }
 
-    /// Like [`Self::payments_page`], for the payments that name one order. It reads no others, unless
-    /// the order has more than one page may examine.
+    /// Like [`Self::payments_page`], for the payments that name one order. It reads no others,
+    /// unless the order has more than one page may examine.
     ///
     /// # Errors
     /// A record could not be read.

@@ -361,7 +361,7 @@ impl<N: LedgerNode> Handler<N> {
         self.await_read(deadline, self.inner.reads.run(look_up)).await
     }
 
-    /// Like [`Self::look_up`], for a page of history or of a list, which must not delay point reads.
+    /// Like [`Self::look_up`], for a page of history or a list, which must not delay point reads.
     pub(super) async fn look_up_page<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,

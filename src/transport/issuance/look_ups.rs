@@ -22,7 +22,7 @@ impl<N: LedgerNode> Issuance<N> {
     ) -> Result<v1::GetOrderResponse, Failure> {
         let (until, mut budget) = (Instant::now() + within, CodeBudget::per_response(&rights));
         let (id, consistency) = (validate::order_id(&request.order_id)?, validate::consistency(request.consistency)?);
-        // Whoever may see an order may see its payments, as in `visible_payment`.
+        // A caller that may see an order may see its payments, as in `visible_payment`.
         let look_up = move |view: &N::View| {
             let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
             let payments = N::indexed(view).map(|view| view.payments_of_order(id, limits::ORDER_PAYMENTS_SHOWN_MAX));

@@ -52,7 +52,7 @@ impl RocksView {
         {
             match records.read(key.to_vec(), decode_payment)?.filter(|payment| payment.order == id) {
                 Some(payment) => found.push(payment),
-                // Planted bug 3 forgets payments. The node must not detect that before the drill does.
+                // Planted bug 3 forgets payments, which the drill must be the one to detect.
                 None if Bug::ForgetPaymentsOnRestart.is_active() => {}
                 None => return Err(corrupt("index of payments by order", "refers to no payment of its order")),
             }
@@ -68,7 +68,7 @@ impl RocksView {
         Ok(found)
     }
 
-    /// Returns an order's first `limit` stampings, oldest first. [`Order::stamped`] counts them all.
+    /// Returns an order's first `limit` stampings, oldest first.
     ///
     /// # Errors
     /// A record could not be read.
@@ -82,7 +82,7 @@ impl RocksView {
     }
 
     /// Returns up to `size` matching orders of an account, newest first, starting with the one that
-    /// was placed at or before `from`. Also returns the next page's `from`, unless this is the last.
+    /// was placed at or before `from`. Also returns the next page's `from`, if there is one.
     ///
     /// # Errors
     /// A record could not be read.
@@ -100,7 +100,7 @@ impl RocksView {
         Ok((page.records, page.next.map(|key| keys::decode_place(&key)).transpose()?.map(keys::inverted)))
     }
 
-    /// Counts the unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders of an account.
+    /// Counts an account's unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders.
     /// `from` is the `next` of the previous page of this view.
     ///
     /// # Errors

@@ -261,3 +261,31 @@ async fn spent_orders_are_skipped_without_being_read() {
         assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
     }
 }
+
+/// A ledger that is marked as indexed is not indexed again, so a new layout needs a new marker.
+#[tokio::test]
+async fn layout_is_frozen() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut both = Ledgers::start(dir.path(), 0);
+    let paid = [place(3, 1), place(6, 2), record_payment(1, 3, 10_000), record_payment(2, 6, 20_000)];
+    let commands = paid.into_iter().chain([record_payment(3, 6, 1), stamp_document(3, 0xdd)]).collect();
+    both.run(&open_small(dir.path()), commands).await;
+
+    let db = open_database(dir.path());
+    assert_eq!(db.get(b"\x00indexes").unwrap(), Some(3_u64.to_be_bytes().into()));
+    let items =
+        db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).filter(|(key, _)| key[0] >= Table::Accounts as u8);
+    let found: Vec<_> = items.map(|(key, value)| format!("{}={}", hex::encode(key), hex::encode(value))).collect();
+    let (shop, [three, six]) = (hex::encode("shop/"), [3, 6].map(|id| format!("{id:032x}")));
+    let expected = [
+        format!("11{shop}{three}="),
+        format!("11{shop}{six}="),
+        format!("12{six}000000000000000300000004=04{}", hex::encode("midtrans/pay-3")),
+        format!("13{shop}fffffffffffffffcfffffffe={six}"),
+        format!("13{shop}fffffffffffffffcffffffff={three}"),
+        format!("14{shop}000000000000000300000002=000000000000000300000002"),
+        format!("14{shop}000000000000000300000003={six}{}00000002", hex::encode("A00")),
+        format!("15{shop}{}000000000000000300000005={three}", "dd".repeat(32)),
+    ];
+    assert_eq!(found, expected);
+}

@@ -1,5 +1,7 @@
 //! Parity of the RocksDB ledger with the in-memory ledger, and its recovery from faults.
 
+mod indexes;
+
 use std::ops::ControlFlow;
 
 use stampede::domain::{
