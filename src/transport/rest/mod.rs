@@ -1,7 +1,7 @@
 //! REST and JSON, as a transcoder in front of the gRPC services.
 //!
-//! A request becomes a call of the gRPC method that its route names, and then takes the same path as
-//! any other call: access check, load shedding, validation and the ledger. So no rule is
+//! A request becomes a call of the gRPC method that its route names, and then takes the same path
+//! as any other call: access check, load shedding, validation and the ledger. So no rule is
 //! implemented here. The protobuf descriptors drive both the JSON mapping and the OpenAPI document.
 
 mod discard;

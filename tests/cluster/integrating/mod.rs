@@ -1,4 +1,5 @@
 //! Tests of what other systems send: the examples, stock clients, and gateways' webhooks.
 
 mod examples;
+mod openapi;
 mod webhooks;

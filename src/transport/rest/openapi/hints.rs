@@ -1,7 +1,7 @@
 //! Bounds and examples of request fields, which protobuf cannot express.
 //!
-//! They only describe: `wire::validate` enforces them. The schemathesis test fails if a node accepts
-//! a request that they rule out.
+//! They only describe: `wire::validate` enforces them. The schemathesis test fails if a node
+//! accepts a request that they rule out.
 
 use prost_reflect::FieldDescriptor;
 use serde_json::{Value, json};

@@ -1,0 +1,99 @@
+//! The OpenAPI document and the QR images, checked by tools that share no code with the node.
+
+use std::fs;
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+use crate::harness::Cluster;
+use crate::support::skip;
+
+fn one_node(settings: &[&str]) -> Cluster {
+    let mut cluster = Cluster::with_settings(1, settings);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    cluster
+}
+
+fn succeeds(program: &str, args: &[&str]) -> bool {
+    Command::new(program).args(args).output().is_ok_and(|output| output.status.success())
+}
+
+#[track_caller]
+fn stdout_of(output: &Output) -> String {
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success(), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
+    stdout
+}
+
+fn download(cluster: &Cluster, path: &str, name: &str) {
+    let url = format!("http://{}{path}", cluster.client_address(1));
+    let options = ["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60", "--output", name, &url];
+    stdout_of(&Command::new("curl").args(options).current_dir(cluster.path("")).output().unwrap());
+}
+
+#[test]
+fn node_conforms_to_its_openapi_document() {
+    if !succeeds("schemathesis", &["--version"]) || !succeeds("curl", &["--version"]) {
+        return skip("schemathesis and curl");
+    }
+    let cluster = one_node(&[]);
+    download(&cluster, "/v1/openapi.json", "openapi.json");
+    let mut document: Value = serde_json::from_slice(&fs::read(cluster.path("openapi.json")).unwrap()).unwrap();
+    let routes = document["paths"].as_object().unwrap().len();
+    // A deadline of a millisecond rightly gets a 503 or 504, which schemathesis takes for a fault.
+    for operation in
+        document["paths"].as_object_mut().unwrap().values_mut().flat_map(|path| path.as_object_mut().unwrap().values_mut())
+    {
+        operation["parameters"]
+            .as_array_mut()
+            .unwrap()
+            .retain(|parameter| parameter["$ref"] != "#/components/parameters/Timeout");
+    }
+    fs::write(cluster.path("openapi.json"), document.to_string()).unwrap();
+    // The node rejects more than a schema can say, such as 20.000 and ids that look like phone
+    // numbers. And a batch succeeds with an error for each invalid command.
+    let settings = "[checks]\npositive_data_acceptance.enabled = false\n\n\
+                    [[operations]]\ninclude-path = \"/v1/batches\"\nchecks.negative_data_rejection.enabled = false\n";
+    fs::write(cluster.path("schemathesis.toml"), settings).unwrap();
+
+    let url = format!("http://{}", cluster.client_address(1));
+    let mut run = Command::new("schemathesis");
+    run.args([
+        "--no-color",
+        "run",
+        "openapi.json",
+        "--url",
+        &url,
+        "--header",
+        "Stampede-Timeout-Ms: 60000",
+        "--request-timeout",
+        "60",
+    ]);
+    run.args(["--seed", "1", "--max-examples", "40", "--generation-database", "none", "--suppress-health-check", "too_slow"]);
+    let report = stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
+    assert!(report.contains(&format!("Tested: {routes}\n")), "{report}");
+    assert!(cluster.json(None, &["order", "list"]).to_string().contains("\"issued\""), "no request got as far as a sale");
+    assert!(cluster.stampede(&["check", "invariants"]).status.success());
+}
+
+#[test]
+fn qr_image_leads_to_the_verification_page() {
+    const READ: &str =
+        "import sys, zxingcpp, PIL.Image; print(*(c.text for c in zxingcpp.read_barcodes(PIL.Image.open(sys.argv[1]))))";
+    if !succeeds("python3", &["-c", "import zxingcpp, PIL"]) || !succeeds("curl", &["--version"]) {
+        return skip("zxing-cpp and curl");
+    }
+    for public_url in ["", "https://meterai.example/"] {
+        let cluster = one_node(&[&format!("serials.public_url={public_url}")]);
+        let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+        let paid = cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+        let code = paid["codes"][0].as_str().unwrap_or_else(|| panic!("{paid}"));
+        download(&cluster, &format!("/v1/stamps/{}-{}/qr", code[..3].to_lowercase(), &code[3..]), "stamp.png");
+        let read = stdout_of(&Command::new("python3").args(["-c", READ]).arg(cluster.path("stamp.png")).output().unwrap());
+        let base = if public_url.is_empty() { format!("http://{}/", cluster.client_address(1)) } else { public_url.to_owned() };
+        assert_eq!(read.trim(), format!("{base}verify/{code}"), "the image has the clean code");
+        download(&cluster, &format!("/verify/{code}"), "page.html");
+    }
+}
