@@ -107,6 +107,19 @@ impl Totals {
         self.due_ever.minus(self.refunded)
     }
 
+    /// Orders in any state.
+    #[must_use]
+    pub const fn orders(&self) -> u64 {
+        self.orders_awaiting_payment + self.orders_issued + self.orders_cancelled + self.orders_expired + self.orders_voided
+    }
+
+    /// Applied payments that issued no order. A payment and its stamps are one step, so this is 0
+    /// unless an invariant is violated.
+    #[must_use]
+    pub const fn paid_not_issued(&self) -> u64 {
+        self.payments.applied.saturating_sub(self.orders_issued + self.orders_voided)
+    }
+
     /// Refunds that are not settled.
     #[must_use]
     pub const fn refunds_due(&self) -> u64 {

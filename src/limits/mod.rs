@@ -5,6 +5,7 @@
 
 mod backup;
 mod consensus;
+mod console;
 mod format;
 mod memory;
 mod operations;
@@ -13,6 +14,7 @@ mod transport;
 
 pub use backup::*;
 pub use consensus::*;
+pub use console::*;
 pub use format::*;
 pub use memory::MemoryBudget;
 pub use operations::*;

@@ -237,6 +237,11 @@ methods! {
         get_metrics "GetMetrics" "unary";
         collect_debug_files "CollectDebugFiles" "server_stream";
     }
+    "stampede.admin.v1.ConsoleService" {
+        get_cluster "GetCluster" "unary";
+        get_money "GetMoney" "unary";
+        search "Search" "unary";
+    }
     "stampede.admin.v1.BackupService" {
         read_backup "ReadBackup" "bidi_stream";
     }
@@ -254,6 +259,14 @@ methods! {
         read_index "ReadIndex" "unary";
         digest "Digest" "unary";
         level "Level" "unary";
+        summary "Summary" "unary";
+    }
+}
+
+impl CallMetrics {
+    /// The methods whose latency is that of one client request.
+    pub(super) fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
+        self.all().into_iter().filter(|method| method.service == self.place_order.service && method.kind == "unary")
     }
 }
 

@@ -19,13 +19,15 @@ use crate::proto::raft::peer_service_server::PeerService;
 use crate::proto::raft::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest, DigestResponse,
     IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
+    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse, SummaryRequest, SummaryResponse,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
 };
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
 use crate::storage::data_dir::NodeIdentity;
+use crate::transport::admin::console::summary;
 use crate::transport::admin::members::{self, JoinIds};
+use crate::transport::admin::support::Diagnostics;
 use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{self, OnStorageError};
@@ -39,6 +41,7 @@ pub struct Peers {
     calls: Arc<CallMetrics>,
     on_storage_error: OnStorageError,
     snapshots: SnapshotIntake,
+    diagnostics: Option<Arc<dyn Diagnostics>>,
     /// Becomes true when the port closes. It ends the peers' streams, which never end by
     /// themselves.
     stop: watch::Receiver<bool>,
@@ -53,11 +56,27 @@ impl Peers {
         on_storage_error: OnStorageError,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        Self { snapshots: SnapshotIntake::new(node.clone(), stop.clone()), node, identity, calls, on_storage_error, stop }
+        let snapshots = SnapshotIntake::new(node.clone(), stop.clone());
+        Self { node, identity, calls, on_storage_error, snapshots, diagnostics: None, stop }
+    }
+
+    /// Lets the process complete the summaries that peers ask for.
+    #[must_use]
+    pub fn with_diagnostics(self, diagnostics: Arc<dyn Diagnostics>) -> Self {
+        Self { diagnostics: Some(diagnostics), ..self }
     }
 
     fn check_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
         self.identity.admit(metadata, &self.node.ledger().meta())
+    }
+
+    /// A node whose level is capped at 0 stands in for release 0.1.0, which lacks the newer calls.
+    #[cfg(feature = "drill-controls")]
+    fn refuse_if_capped(&self) -> Result<(), Status> {
+        if self.node.ledger().supported_level() == FeatureLevel::BASE {
+            return Err(Status::unimplemented("this node's feature level is capped at 0"));
+        }
+        Ok(())
     }
 
     async fn admit_joiner(&self, request: AdmitRequest, within: Duration) -> Result<AdmitResponse, Failure> {
@@ -196,11 +215,8 @@ impl PeerService for Peers {
         &self,
         request: Request<Streaming<SnapshotRequest>>,
     ) -> Result<Response<Self::TransferSnapshotStream>, Status> {
-        // A node whose level is capped at 0 stands in for release 0.1.0.
         #[cfg(feature = "drill-controls")]
-        if self.node.ledger().supported_level() == FeatureLevel::BASE {
-            return Err(Status::unimplemented("this node's feature level is capped at 0"));
-        }
+        self.refuse_if_capped()?;
         let call = self.calls.transfer_snapshot.start();
         self.check_member(request.metadata())?;
         let ((reports, progress), snapshots) = (mpsc::channel(1), self.snapshots.clone());
@@ -254,6 +270,18 @@ impl PeerService for Peers {
             .count(async {
                 self.check_member(request.metadata())?;
                 Ok(Response::new(self.node.on_level(request.into_inner()).await.map_err(Failure::from)?))
+            })
+            .await
+    }
+
+    async fn summary(&self, request: Request<SummaryRequest>) -> Result<Response<SummaryResponse>, Status> {
+        #[cfg(feature = "drill-controls")]
+        self.refuse_if_capped()?;
+        self.calls
+            .summary
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(summary::of(&self.node, &self.calls, self.diagnostics.as_deref())))
             })
             .await
     }

@@ -32,13 +32,10 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result 
         ],
     )?;
     encode_money(page, figures)?;
-    // A payment and its stamps are one step of the ledger. Every payment that was applied issued
-    // one order; an order that none was applied to is counted in `stampede_invariant_violations`.
-    let paid_not_issued = payments.applied.saturating_sub(totals.orders_issued + totals.orders_voided);
     page.gauge(
         "stampede_paid_not_issued_orders",
         "Paid orders without stamps: applied payments minus issued and voided orders; 0 by design",
-        paid_not_issued,
+        totals.paid_not_issued(),
     )?;
     page.gauge(
         "stampede_ledger_time_seconds",

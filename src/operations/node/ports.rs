@@ -31,8 +31,10 @@ use crate::storage::StorageError;
 use crate::transport::admin::Admin;
 use crate::transport::gateways::http::serve_with_shared_secrets;
 use crate::transport::gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics};
+use crate::transport::peer_service::Peers;
 use crate::transport::security::Port;
-use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client, serve_peers};
+use crate::transport::server::serve_peer_service;
+use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client};
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -67,10 +69,11 @@ impl Ports {
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
 
-        let mut peers = JoinSet::new();
+        let (mut peers, inside) = (JoinSet::new(), node_internals(running, loaded, log, metrics.clone()));
         let listener = grpc(bind("peer", listen.peer).await?, Port::Peer);
         let (node, identity) = (running.node.clone(), running.identity.clone());
-        let served = serve_peers(listener, node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
+        let service = Peers::new(node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
+        let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close_peers.subscribe());
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
         let edge = Handler::start_with_keys(running.node.clone(), secrets.serial_keys, running.on_storage_error());
@@ -108,7 +111,6 @@ impl Ports {
         let service = service.with_peers(running.peers.clone());
         let service = service.completing_status(observe::complete_status(config, metrics.findings.clone()));
         super::backups::start(config, &service, metrics.backups.clone(), close_outer.subscribe())?;
-        let inside = node_internals(running, loaded, log, metrics.clone());
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
         let (seen, closed) = (metrics.seen.clone(), wait_for(close_outer.subscribe()));

@@ -9,6 +9,7 @@ mod redact;
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use self::redact::Redactor;
@@ -17,8 +18,8 @@ use super::metrics::Metrics;
 use super::telemetry::LogControl;
 use crate::proto::admin;
 use crate::storage::{DataDir, RocksLog};
-use crate::transport::ClusterNode;
 use crate::transport::admin::support::Diagnostics;
+use crate::transport::{ClusterNode, wire};
 
 #[doc(hidden)]
 pub use crate::aliases::operations_support::*;
@@ -58,6 +59,18 @@ impl Diagnostics for NodeInternals {
         // RocksDB's own log is text, even if a bit flip has made it invalid UTF-8.
         let clean = |content: Vec<u8>| redactor.clean(&String::from_utf8_lossy(&content)).into_bytes();
         files.into_iter().map(|(name, content)| (name, clean(content))).collect()
+    }
+
+    fn complete_report(&self, report: &mut admin::NodeReport) {
+        let backups = &self.metrics.backups;
+        report.revision = super::build::REVISION.to_owned();
+        report.started_at_ms = wire::ms(self.metrics.started_at_ms);
+        report.not_ready =
+            self.metrics.readiness().into_iter().filter(|check| !check.is_ok).map(|check| check.detail).collect();
+        report.backup = Some(admin::BackupStatus {
+            interval_ms: i64::try_from(backups.interval.as_millis()).unwrap_or(i64::MAX),
+            taken_at_ms: wire::ms(backups.backup_at_ms.load(Ordering::Relaxed)),
+        });
     }
 }
 

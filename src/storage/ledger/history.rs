@@ -3,9 +3,10 @@
 
 use super::RocksView;
 use super::source::{ReadSource, Records};
+use crate::domain::LedgerTime;
 use crate::limits;
 use crate::storage::StorageError;
-use crate::storage::codec::corrupt;
+use crate::storage::codec::{corrupt, decode_audit_record};
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
@@ -21,6 +22,15 @@ impl RocksView {
             return Err(missing(from));
         }
         Ok(page)
+    }
+
+    /// Returns the ledger's time after an applied entry.
+    ///
+    /// # Errors
+    /// Its record is unreadable or missing.
+    pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
+        let record = Records::real(self.state()).range(keys::audit(index), keys::successor(&keys::audit(index)));
+        Ok(record.read_last(|_, value| decode_audit_record(value))?.ok_or_else(|| missing(index))??.ledger_time)
     }
 }
 

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::RocksView;
-use crate::domain::{AccountId, Gateway, LedgerView, Order, OrderId, Payment};
+use crate::domain::{AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment};
 use crate::limits;
 use crate::storage::StorageError;
-use crate::storage::codec::{corrupt, decode_order, decode_payment};
+use crate::storage::codec::{corrupt, decode_correction, decode_order, decode_payment};
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
@@ -98,6 +98,36 @@ impl RocksView {
             records.extend(pick(payment)?);
         }
         Ok(Page { records, next: None })
+    }
+
+    /// Returns the first `size` matching corrections, by the position of the entry that they undid.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn corrections_page(
+        &self,
+        size: usize,
+        is_wanted: impl Fn(&Correction) -> bool,
+    ) -> Result<Page<Correction>, StorageError> {
+        let all = (Table::Corrections.start().to_vec(), Table::Corrections.end().to_vec());
+        self.page(all, &[], size, |_, value| Ok(Some(decode_correction(value)?).filter(&is_wanted)))
+    }
+
+    /// Returns the first `limit` gateways that have payments. Each costs one seek.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn gateways(&self, limit: usize) -> Result<Vec<Gateway>, StorageError> {
+        let (mut found, mut from) = (Vec::new(), Table::Payments.start().to_vec());
+        while found.len() < limit
+            && let Some(first) =
+                self.records().range(from, Table::Payments.end()).read_first(|_, value| decode_payment(value))?
+        {
+            let gateway = first?.name.gateway;
+            (_, from) = keys::payments_of(&gateway);
+            found.push(gateway);
+        }
+        Ok(found)
     }
 
     /// Reads an order that an index lists under `account`.

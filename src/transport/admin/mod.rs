@@ -4,6 +4,7 @@
 
 pub(super) mod audit_stream;
 pub mod backup;
+pub(super) mod console;
 #[cfg(feature = "drill-controls")]
 pub(super) mod drill;
 mod drill_ledger;

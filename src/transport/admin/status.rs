@@ -70,7 +70,7 @@ pub(crate) async fn status(
     }
 }
 
-fn role(status: &NodeStatus) -> admin::NodeRole {
+pub(super) fn role(status: &NodeStatus) -> admin::NodeRole {
     match status.role {
         Role::Uninitialized => admin::NodeRole::Uninitialized,
         Role::Learner => admin::NodeRole::Learner,

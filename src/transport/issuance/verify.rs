@@ -17,7 +17,7 @@ use crate::transport::wire::{self, validate};
 const SERIES_CHARS: usize = 3;
 
 impl<N: LedgerNode> Issuance<N> {
-    pub(super) async fn verify(
+    pub(in crate::transport) async fn verify(
         &self,
         request: &v1::VerifySerialRequest,
         rights: &Rights,

@@ -35,7 +35,7 @@ use crate::limits;
 use crate::proto::raft::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse,
     LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
+    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
@@ -156,6 +156,17 @@ impl GrpcPeerLink {
         let mut client = self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
         match tokio::time::timeout(within, client.identify(self.request_with_identity(IdentifyRequest {}))).await {
             Ok(response) => response.map(Response::into_inner).map_err(|status| self.reconnect_if_misdirected(&status)),
+            Err(_) => Err(Fault::new(Cause::Timeout, format!("no response within {within:?}"))),
+        }
+    }
+
+    /// Returns `None` if the peer's version lacks the call.
+    pub(super) async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
+        let mut client = self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
+        match tokio::time::timeout(within, client.summary(self.request_with_identity(SummaryRequest {}))).await {
+            Ok(Ok(response)) => Ok(Some(response.into_inner())),
+            Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
+            Ok(Err(status)) => Err(self.reconnect_if_misdirected(&status)),
             Err(_) => Err(Fault::new(Cause::Timeout, format!("no response within {within:?}"))),
         }
     }

@@ -12,7 +12,7 @@ use super::identity::NOT_CONFIGURED;
 use super::{ClusterIdentity, GrpcPeerLink};
 use crate::domain::KeyCheck;
 use crate::limits;
-use crate::proto::raft::IdentifyResponse;
+use crate::proto::raft::{IdentifyResponse, SummaryResponse};
 
 pub struct PeerProbe {
     link: GrpcPeerLink,
@@ -61,6 +61,11 @@ impl PeerProbe {
         }
         let checks: Vec<_> = peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect();
         if checks.is_empty() { Err("its version does not report them".to_owned()) } else { Ok(checks) }
+    }
+
+    /// Asks the peer for its summary. Returns `None` if its version has none.
+    pub(in crate::transport) async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
+        self.link.summary(within).await
     }
 
     fn fault_in(&self, peer: &IdentifyResponse) -> Option<Fault> {

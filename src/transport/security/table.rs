@@ -72,6 +72,7 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
             ("ReadIndex", Nodes),
             ("Digest", Nodes),
             ("Level", Nodes),
+            ("Summary", Nodes),
         ],
     ),
     (
@@ -133,6 +134,14 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
             ("CollectDebugFiles", OPERATOR),
         ],
     ),
+    (
+        "stampede.admin.v1.ConsoleService",
+        &[
+            ("GetCluster", Roles(&[Clerk, Auditor, Operator])),
+            ("GetMoney", Roles(&[Clerk, Auditor])),
+            ("Search", Roles(&[Clerk, Auditor])),
+        ],
+    ),
     ("stampede.admin.v1.DrillLedgerService", &[("GetWebhookSecret", Roles(&[Drill]))]),
     ("stampede.admin.v1.BackupService", &[("ReadBackup", OBSERVERS)]),
     ("stampede.drill.v1.DrillService", &[("SetClock", ADMIN), ("ArmCrashPoint", ADMIN)]),
@@ -143,8 +152,8 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
 
 /// Methods that a node serves although it is too far behind to know of every revocation. They form
 /// the cluster and diagnose the node, and touch no order.
-pub(super) const SERVED_WHILE_BEHIND: [&str; 7] =
-    ["Init", "GetStatus", "ListDigests", "GetLogLevel", "SetLogLevel", "GetMetrics", "CollectDebugFiles"];
+pub(super) const SERVED_WHILE_BEHIND: [&str; 8] =
+    ["Init", "GetStatus", "GetCluster", "ListDigests", "GetLogLevel", "SetLogLevel", "GetMetrics", "CollectDebugFiles"];
 
 /// Returns the row of a request path, `/SERVICE/METHOD`.
 #[must_use]

@@ -18,6 +18,7 @@ use crate::limits::{self, CALL_BYTES_MAX, CLIENT_MESSAGE_BYTES_MAX};
 use crate::proto;
 use crate::proto::admin::admin_service_server::AdminServiceServer;
 use crate::proto::admin::backup_service_server::BackupServiceServer;
+use crate::proto::admin::console_service_server::ConsoleServiceServer;
 use crate::proto::admin::drill_ledger_service_server::DrillLedgerServiceServer;
 use crate::proto::admin::key_service_server::KeyServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
@@ -66,6 +67,7 @@ pub async fn serve_admin(
 
 /// Returns the services of the real ledger, and those of the drills.
 fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Result<[Routes; 2], ServeError> {
+    let console = accepting!(ConsoleServiceServer::new(admin.console(node.clone())), CALL_BYTES_MAX);
     let support = accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
     let payments_of = |admin: &Admin| accepting!(PaymentServiceServer::new(admin.payments()), CALL_BYTES_MAX);
     let secrets_of = |admin: Admin| accepting!(DrillLedgerServiceServer::new(admin), CALL_BYTES_MAX);
@@ -82,6 +84,7 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
         .add_service(payments_of(&admin))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)
+        .add_service(console)
         .add_service(service_of(admin));
     #[cfg(feature = "drill-controls")]
     let real = real.add_service(crate::transport::admin::drill::service());

@@ -80,7 +80,19 @@ pub async fn serve_peers(
     on_storage_error: OnStorageError,
     stop: watch::Receiver<bool>,
 ) -> Result<(), ServeError> {
-    let service = PeerServiceServer::new(Peers::new(node, identity, calls, on_storage_error, stop.clone()))
+    serve_peer_service(listener, Peers::new(node, identity, calls, on_storage_error, stop.clone()), stop).await
+}
+
+/// Like [`serve_peers`], for a service that the caller has set up.
+///
+/// # Errors
+/// The listener failed.
+pub async fn serve_peer_service(
+    listener: impl Into<Listener>,
+    peers: Peers,
+    stop: watch::Receiver<bool>,
+) -> Result<(), ServeError> {
+    let service = PeerServiceServer::new(peers)
         .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
     let listener = listener.into();

@@ -133,8 +133,8 @@ pub fn payment(payment: &Payment, refund: Option<v1::Refund>) -> v1::Payment {
 }
 
 #[must_use]
-pub fn refund(refund: &Refund) -> v1::Refund {
-    let reason = match refund.reason {
+pub const fn refund_reason(reason: RefundReason) -> v1::RefundReason {
+    match reason {
         RefundReason::OrderUnknown => v1::RefundReason::OrderUnknown,
         RefundReason::OrderCancelled => v1::RefundReason::OrderCancelled,
         RefundReason::OrderVoided => v1::RefundReason::OrderVoided,
@@ -143,7 +143,11 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         RefundReason::NoStock => v1::RefundReason::NoStock,
         RefundReason::Void => v1::RefundReason::Void,
         RefundReason::SellerFault => v1::RefundReason::SellerFault,
-    };
+    }
+}
+
+#[must_use]
+pub fn refund(refund: &Refund) -> v1::Refund {
     let settled = refund.settled.as_ref().map(|settled| v1::Settlement {
         reference: settled.reference.as_str().to_owned(),
         position: Some(position(settled.place)),
@@ -153,7 +157,7 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         payment: Some(payment_name(&refund.payment)),
         order_id: refund.order.to_string(),
         amount_idr: idr(refund.amount),
-        reason: reason.into(),
+        reason: refund_reason(refund.reason).into(),
         due: Some(position(refund.due)),
         due_at_ms: ms(refund.due_at.0),
         settled,

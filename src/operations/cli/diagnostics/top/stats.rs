@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use super::page::{MetricsPage, quantile};
+use super::page::MetricsPage;
+use crate::counters::quantile;
 use crate::operations::cli::ledger::order::short_name;
 use crate::proto::admin::{GetStatusResponse, NodeRole};
 

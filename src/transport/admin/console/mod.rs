@@ -1,0 +1,71 @@
+//! `stampede.admin.v1.ConsoleService`: the read-only views behind the web console.
+//!
+//! The pages are in `rest::pages`, and reach this service through the REST transcoder.
+
+mod cluster;
+mod history;
+mod money;
+mod rates;
+mod search;
+mod shared_result;
+pub(in crate::transport) mod summary;
+
+use std::sync::Arc;
+
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use super::support::Diagnostics;
+use crate::limits;
+use crate::proto::admin;
+use crate::proto::admin::console_service_server::ConsoleService;
+use crate::transport::errors::Failure;
+use crate::transport::security::Rights;
+use crate::transport::wire::deadline;
+use cluster::Survey;
+use shared_result::SharedResult;
+
+pub(in crate::transport) struct Console {
+    admin: Admin,
+    survey: Arc<Survey>,
+    cluster: SharedResult<admin::GetClusterResponse>,
+    money: SharedResult<Result<admin::GetMoneyResponse, Failure>>,
+}
+
+impl Admin {
+    /// Creates the `ConsoleService` of the same port.
+    pub(in crate::transport) fn console(&self, diagnostics: Arc<dyn Diagnostics>) -> Console {
+        Console {
+            admin: self.clone(),
+            survey: Arc::new(Survey::new(self.clone(), diagnostics)),
+            cluster: SharedResult::new(limits::CONSOLE_CLUSTER_MAX_AGE),
+            money: SharedResult::new(limits::CONSOLE_MONEY_MAX_AGE),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl ConsoleService for Console {
+    async fn get_cluster(
+        &self,
+        request: Request<admin::GetClusterRequest>,
+    ) -> Result<Response<admin::GetClusterResponse>, Status> {
+        let caller = Rights::of(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
+        let respond = async {
+            let cluster = self.cluster.get(self.survey.clone().run()).await;
+            Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))
+        };
+        self.admin.calls.get_cluster.count(respond).await
+    }
+
+    async fn get_money(&self, _request: Request<admin::GetMoneyRequest>) -> Result<Response<admin::GetMoneyResponse>, Status> {
+        let respond = async { Ok(Response::new(self.money.get(money::read(self.admin.handler.clone())).await?)) };
+        self.admin.calls.get_money.count(respond).await
+    }
+
+    async fn search(&self, request: Request<admin::SearchRequest>) -> Result<Response<admin::SearchResponse>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let respond = async { Ok(Response::new(search::run(&self.admin, &request.get_ref().query, &rights, within).await?)) };
+        self.admin.calls.search.count(respond).await
+    }
+}
