@@ -4,7 +4,8 @@
 //! `PROGRAMS_TO_PACK` names, which is how `make install-check` tests release builds.
 
 use std::fs;
-use std::net::TcpListener;
+use std::io::{Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -81,6 +82,13 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
         assert_eq!(demo.try_wait().unwrap(), None, "the demo exited");
         fs::read_to_string(&printed).unwrap().contains("order place")
     });
+    for (port, path) in [(base + 3, "/console/"), (base, "/verify/"), (base, "/v1/openapi.json")] {
+        assert!(fs::read_to_string(&printed).unwrap().contains(&format!("http://127.0.0.1:{port}{path}")), "{path}");
+        let (mut stream, mut response) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        assert!(response.starts_with("HTTP/1.1 200"), "{path}: {response}");
+    }
     let mut place = command("stampede");
     place.args(["order", "place", "--series", "CPN", "--quantity", "2", "-o", "json"]);
     let placed = succeeds(place.env("STAMPEDE_SERVER", format!("127.0.0.1:{base}")));

@@ -263,8 +263,12 @@ fn instructions(folder: &Path, base: u16) -> String {
     };
     let binary = std::env::current_exe().unwrap_or_default();
     let binaries = binary.parent().unwrap_or(Path::new("."));
+    let Ports { client, admin, metrics, .. } = Ports::of(1, base);
     format!(
         "Three nodes are running. Their data and logs are in {} until the demo exits.\n\n\
+         \x20 Console         http://127.0.0.1:{admin}/console/\n\
+         \x20 Verify a stamp  http://127.0.0.1:{client}/verify/\n\
+         \x20 REST API        http://127.0.0.1:{client}/v1/openapi.json\n\n\
          In another terminal:\n\n\
          \x20 export PATH={}:\"$PATH\"\n\
          \x20 export STAMPEDE_CONTEXT=none\n\
@@ -277,13 +281,12 @@ fn instructions(folder: &Path, base: u16) -> String {
          \x20 stampede order get ORDER_ID\n\
          \x20 stampede stamp verify CODE\n\
          \x20 stampede series list\n\
-         \x20 curl http://127.0.0.1:{}/metrics\n\n\
+         \x20 curl http://127.0.0.1:{metrics}/metrics\n\n\
          Try killing the leader: the cluster keeps working. Ctrl-C stops the demo and removes its data.",
         folder.display(),
         binaries.display(),
         list(|ports| ports.client),
         list(|ports| ports.admin),
-        Ports::of(1, base).metrics,
     )
 }
 

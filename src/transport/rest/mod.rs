@@ -7,6 +7,7 @@
 mod discard;
 mod from_json;
 mod openapi;
+mod pages;
 mod problem;
 mod request;
 mod routes;
@@ -60,7 +61,9 @@ impl Rest {
     pub(crate) fn of_client_port(access: Access) -> Result<Self, String> {
         let router = Router::new(routes::CLIENT, proto::CLIENT_DESCRIPTORS)?;
         let document = Bytes::from(format!("{:#}\n", openapi::document(router.operations())));
-        let pages = move |path: &str| (path == OPENAPI_PATH).then(|| response(JSON, document.clone()));
+        let pages = move |path: &str| {
+            (path == OPENAPI_PATH).then(|| response(JSON, document.clone())).or_else(|| pages::of_client_port(path))
+        };
         Ok(Self { router, pages: Box::new(pages), access })
     }
 
@@ -68,7 +71,7 @@ impl Rest {
     /// A route does not match the descriptors.
     pub(crate) fn of_admin_port(access: Access) -> Result<Self, String> {
         let router = Router::new(routes::ADMIN, proto::OPERATOR_DESCRIPTORS)?;
-        Ok(Self { router, pages: Box::new(|_| None), access })
+        Ok(Self { router, pages: Box::new(pages::of_admin_port), access })
     }
 
     /// Responds to a request. `call` makes a gRPC call, whose body is still to be decoded.

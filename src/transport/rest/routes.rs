@@ -28,7 +28,11 @@ pub(super) const CLIENT: &[Route] = &[
 ];
 
 /// The console's routes. It is read-only, so all are GETs.
-pub(super) const ADMIN: &[Route] = &[];
+pub(super) const ADMIN: &[Route] = &[
+    get("/console/api/cluster", "stampede.admin.v1.ConsoleService/GetCluster"),
+    get("/console/api/money", "stampede.admin.v1.ConsoleService/GetMoney"),
+    get("/console/api/search", "stampede.admin.v1.ConsoleService/Search"),
+];
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Route {

@@ -1,0 +1,170 @@
+// The events of an order, in words.
+
+import { el } from "../shared/dom.js";
+import { dateTime } from "../shared/time.js";
+import { counted, label, rupiah, why } from "./format.js";
+import { link, note, paymentLink } from "./widgets.js";
+
+/** @import { Child, Tone } from "../shared/dom.js" */
+/** @import { Correction, Order, OrderEvent, Payment } from "../shared/api.d.ts" */
+/** @typedef {[Tone, string, ...Child[]]} Description A tone, a title and the details. */
+
+/** Longer runs of stampings are folded, so that they do not bury the other events. */
+const RUN_UNFOLDED_MAX = 5;
+
+/**
+ * @param {OrderEvent} event
+ * @param {Order} order
+ * @returns {Description}
+ */
+function ofChange({ change = "", at_ms }, order) {
+  const stamps = `${counted(order.quantity, "stamp")} of series ${order.series_code}`;
+  const deadline = dateTime(order.expires_at_ms);
+  switch (change) {
+    case "placed":
+      return ["info", "Order placed", `${stamps} for ${rupiah(order.amount_idr)}, to pay by ${deadline}.`];
+    case "issued": {
+      const late = at_ms > order.expires_at_ms && " The payment was late, but stamps were left.";
+      return ["good", "Stamps issued", `${stamps}.`, late];
+    }
+    case "expired":
+      return ["plain", "Order expired", `It was not paid by ${deadline}.`];
+    case "voided":
+      return ["bad", "Order voided", "None of its stamps is valid any more."];
+    default:
+      return ["plain", `Order ${change}`];
+  }
+}
+
+/**
+ * @param {Payment} payment
+ * @returns {Description}
+ */
+function ofPayment({ name, amount_idr, fee_idr, outcome, aliases }) {
+  const details = [
+    `${rupiah(amount_idr)}${fee_idr ? `, including a fee of ${rupiah(fee_idr)},` : ""} as `,
+    paymentLink(name),
+    aliases.length > 0 && `, also known as ${aliases.join(", ")}`,
+    ".",
+  ];
+  if (outcome === "applied") return ["good", "Payment received", ...details];
+  return ["warn", "Payment received, no stamps issued", ...details, ` ${why(outcome)}.`];
+}
+
+/** @param {{stamps_voided: number, loss_idr: number}} effects */
+function consequences({ stamps_voided, loss_idr }) {
+  return [
+    stamps_voided > 0 && ` It voided ${counted(stamps_voided, "stamp")}.`,
+    loss_idr > 0 && ` The seller lost ${rupiah(loss_idr)}.`,
+  ];
+}
+
+/** @param {Correction} correction */
+function entryName({ outcome }) {
+  return outcome === "unspecified" ? "Refund payout" : "Payment";
+}
+
+/**
+ * @param {OrderEvent} event
+ * @param {Order | undefined} order
+ * @returns {Child[]}
+ */
+function ofStamping({ stamping }, order) {
+  if (!stamping) return [];
+  const code = order?.serials?.codes[stamping.number - order.serials.first_number];
+  const digest = stamping.document_sha256;
+  const document = digest && note("Document SHA-256 ", el("code", {}, digest));
+  return [`Serial number ${stamping.number}`, code && ", code ", code && link(code), document];
+}
+
+/**
+ * @param {OrderEvent} event
+ * @param {Order | undefined} order
+ * @returns {Description}
+ */
+function describe(event, order) {
+  if (event.change && order) return ofChange(event, order);
+  if (event.payment) return ofPayment(event.payment);
+  if (event.stamping) return ["good", "Document stamped", ...ofStamping(event, order)];
+  if (event.refund_due) {
+    const { amount_idr, payment, reason } = event.refund_due;
+    return ["warn", "Refund due", `${rupiah(amount_idr)} of `, paymentLink(payment), `. ${why(reason)}.`];
+  }
+  if (event.refund_settled) {
+    const { amount_idr, payment, settled } = event.refund_settled;
+    const reference = `, reference ${settled?.reference}.`;
+    return ["good", "Refund paid", `${rupiah(amount_idr)} of `, paymentLink(payment), reference];
+  }
+  if (event.reversal) {
+    const { payment, reversal } = event.reversal;
+    const part = reversal.refund_part_idr;
+    return [
+      "bad",
+      `${label(reversal.kind)} at the gateway`,
+      `${rupiah(reversal.amount_idr)} of `,
+      paymentLink(payment),
+      `, reference ${reversal.reference}.`,
+      part > 0 && ` ${rupiah(part)} of it paid the refund.`,
+      ...consequences(reversal),
+    ];
+  }
+  const correction = event.wrong_entry ?? event.correction;
+  if (!correction) return ["plain", "Other event", "Reload the page to see its details."];
+  const entry = [`${rupiah(correction.amount_idr)}, `, paymentLink(correction.payment), "."];
+  if (event.wrong_entry) return ["plain", `${entryName(correction)} recorded, later undone`, ...entry];
+  // The element isolates the reason, which may be written from right to left.
+  const reason = el("p", {}, "Reason: ", el("bdi", {}, correction.reason));
+  return [
+    "bad",
+    `${entryName(correction)} undone by a correction`,
+    ...entry,
+    ...consequences(correction),
+    reason,
+  ];
+}
+
+/**
+ * @param {OrderEvent} event
+ * @param {Description} description
+ */
+function item({ at_ms, position }, [tone, title, ...details]) {
+  const when = [el("p", {}, dateTime(at_ms)), note(`Log position ${position.log_index}.${position.offset}`)];
+  const what = [el("strong", {}, title), el("div", {}, ...details)];
+  return el("li", { class: `event ${tone}` }, el("div", {}, ...when), el("div", { class: "what" }, ...what));
+}
+
+/**
+ * @param {OrderEvent[]} run
+ * @param {Order | undefined} order
+ */
+function folded(run, order) {
+  const details = el("details", {}, el("summary", {}, "Show each"));
+  // An order may have 10,000 stampings, so they are built only on demand.
+  const unfold = () => {
+    for (const event of run) {
+      details.append(el("div", {}, `${dateTime(event.at_ms)}: `, ...ofStamping(event, order)));
+    }
+  };
+  details.addEventListener("toggle", unfold, { once: true });
+  return details;
+}
+
+/**
+ * @param {OrderEvent[]} events
+ * @param {Order | undefined} order
+ */
+export function timeline(events, order) {
+  /** @type {[OrderEvent, ...OrderEvent[]][]} */
+  const runs = [];
+  for (const event of events) {
+    const run = runs.at(-1);
+    if (event.stamping && run?.[0].stamping) run.push(event);
+    else runs.push([event]);
+  }
+  const items = runs.flatMap((run) =>
+    run.length > RUN_UNFOLDED_MAX
+      ? item(run[0], ["good", `${counted(run.length, "document")} stamped`, folded(run, order)])
+      : run.map((event) => item(event, describe(event, order))),
+  );
+  return el("ol", { class: "timeline" }, ...items);
+}

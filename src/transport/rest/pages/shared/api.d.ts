@@ -1,0 +1,167 @@
+// The JSON that the pages read: the fields they use of console.proto and issuance.proto.
+
+export type SerialStatus = "forged" | "unknown" | "issued" | "stamped" | "voided" | "gap" | "test";
+
+export interface Stamp {
+  status: SerialStatus;
+  mistyped: boolean;
+  code: string;
+  series_code: string;
+  number: number;
+  document_matches: boolean;
+  issued_at_ms: number;
+  stamped_at_ms: number;
+  voided_at_ms: number;
+}
+
+export interface Cluster {
+  cluster_name: string;
+  node_id: number;
+  sampled_at_ms: number;
+  leader_id: number;
+  members: Member[];
+  window_ms: number;
+  orders_per_second?: number;
+  p99_ms?: number;
+  backup: { interval_ms: number; taken_at_ms: number };
+  caller: string;
+}
+
+export interface Member {
+  node_id: number;
+  client_address: string;
+  voter: boolean;
+  contact: "responded" | "older_version" | "unreachable";
+  problem: string;
+  report?: NodeReport;
+  lag_entries?: number;
+  p99_ms?: number;
+}
+
+export interface NodeReport {
+  role: string;
+  applied_index: number;
+  version: string;
+  revision: string;
+  level: number;
+  started_at_ms: number;
+  not_ready: string[];
+  refuses_new_orders: boolean;
+}
+
+export interface DueSum {
+  refunds: number;
+  amount_idr: number;
+}
+
+export interface Money {
+  now_ms: number;
+  totals: Totals;
+  paid_not_issued: number;
+  due_by_reason: { reason: string; due: DueSum }[];
+  due_by_age: { age_min_ms: number; due: DueSum }[];
+  due_not_aged?: DueSum;
+  oldest_due: Refund[];
+  stock: { series: Series; free: number }[];
+}
+
+export interface Totals {
+  serials_issued: number;
+  received_idr: number;
+  issued_value_idr: number;
+  refunds_due: number;
+  refund_due_idr: number;
+  refunded_idr: number;
+  reversed_idr: number;
+  held_idr: number;
+  fees_idr: number;
+  lost_idr: number;
+}
+
+export interface Series {
+  series_code: string;
+  capacity: number;
+  face_value_idr: number;
+  issued: number;
+  reserved: number;
+  voided: number;
+  gaps: { first_number: number; end_number: number }[];
+}
+
+export interface PaymentName {
+  gateway: string;
+  payment_id: string;
+}
+
+export interface Refund {
+  payment: PaymentName;
+  order_id: string;
+  amount_idr: number;
+  reason: string;
+  due_at_ms: number;
+  settled?: { reference: string };
+}
+
+export interface Found {
+  stamp?: Stamp;
+  payments: { payment: PaymentName; order_id: string }[];
+  history?: History;
+  incomplete: boolean;
+}
+
+export interface History {
+  order_id: string;
+  order?: Order;
+  events: OrderEvent[];
+}
+
+export interface Order {
+  account_id: string;
+  series_code: string;
+  quantity: number;
+  amount_idr: number;
+  state: string;
+  expires_at_ms: number;
+  serials?: { first_number: number; codes: string[] };
+  stamped: number;
+  revoked: number;
+}
+
+export interface OrderEvent {
+  position: { log_index: number; offset: number };
+  at_ms: number;
+  change?: string;
+  payment?: Payment;
+  stamping?: { number: number; document_sha256: string };
+  refund_due?: Refund;
+  refund_settled?: Refund;
+  reversal?: { payment: PaymentName; reversal: Reversal };
+  wrong_entry?: Correction;
+  correction?: Correction;
+}
+
+export interface Payment {
+  name: PaymentName;
+  amount_idr: number;
+  fee_idr: number;
+  outcome: string;
+  aliases: string[];
+}
+
+export interface Reversal {
+  reference: string;
+  kind: string;
+  amount_idr: number;
+  refund_part_idr: number;
+  stamps_voided: number;
+  loss_idr: number;
+}
+
+export interface Correction {
+  payment: PaymentName;
+  outcome: string;
+  amount_idr: number;
+  reason: string;
+  stamps_voided: number;
+  loss_idr: number;
+}
