@@ -60,6 +60,12 @@ COREDNS := $(CACHE)/coredns-$(COREDNS_VERSION)
 CNI_VERSION := 1.3.0
 CNI := $(CACHE)/cni-plugins-$(CNI_VERSION)
 KUBERNETES_PATH := $(HELM)/bin:$(KUBERNETES_CLIENT)/bin:$(KUBERNETES_SERVER)/bin:$(ETCD)/bin:$(COREDNS)/bin:$(CNI)/lib/cni
+# The type checker and the linter of the web pages. The first package brings its own Node.js.
+TYPESCRIPT_VERSION := 5.9.3
+TYPESCRIPT := $(CACHE)/typescript-$(TYPESCRIPT_VERSION)
+BIOME_VERSION := 2.4.10
+BIOME := $(CACHE)/biome-$(BIOME_VERSION)
+PAGES := src/transport/rest/pages
 PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
@@ -94,7 +100,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -122,7 +128,7 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs grpcurl curl kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs grpcurl curl chromium kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# Some tests run the other package's program, which cargo builds only for a test of that package.
 	$(CARGO) test $(ALL) --no-run --test tidy --test checker
 	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
@@ -133,7 +139,7 @@ demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_
 cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) ## Check format, lints, docs and licences; writes nothing to the tree
+verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages ## Check format, lints, docs and licences; writes nothing to the tree
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh
@@ -146,6 +152,13 @@ verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) ## Check format, lints, docs and
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
 	$(CARGO) test $(ALL) --test tidy
 	$(CARGO_DENY) check bans licenses sources
+
+verify-pages: $(PYTHON_INSTALLED) ## The part of verify that checks the web pages and their tests
+	@.ci/prebuilt-tool typescript $(TYPESCRIPT_VERSION) $(TYPESCRIPT) node --version
+	@.ci/prebuilt-tool biome $(BIOME_VERSION) $(BIOME) biome --version
+	$(TYPESCRIPT)/bin/node $(TYPESCRIPT)/lib/node_modules/typescript/bin/tsc --project $(PAGES)
+	cd $(PAGES) && $(BIOME)/bin/biome check --error-on-warnings
+	$(PYTHON_TOOLS)/bin/ruff check --no-cache tests/browser
 
 fix: setup ## Format, and apply what clippy can fix by itself
 	cargo fmt --all
@@ -283,6 +296,9 @@ libclang:
 # Debian's prometheus package also starts a server where systemd runs; nothing here needs that one.
 prometheus:
 	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
+
+chromium:
+	@command -v chromium-browser >/dev/null || .ci/need chromium chromium chromium || true
 
 python-tools:
 	@$(MAKE) --silent $(PYTHON_INSTALLED) || true

@@ -1,6 +1,7 @@
 //! Tests of what operators and their surroundings do to a node.
 
 mod addresses;
+mod console;
 mod distance;
 mod midtrans_https;
 mod moving;

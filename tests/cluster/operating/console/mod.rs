@@ -1,0 +1,86 @@
+//! The web console: its service through gRPC, and its pages in a browser.
+
+mod browser;
+mod members;
+mod money;
+mod search;
+
+use stampede::proto::admin::console_service_client::ConsoleServiceClient;
+use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede::proto::v1::{self, command::Command};
+use tonic::transport::Channel;
+use tonic::{Response, Status};
+
+use crate::harness::Cluster;
+
+/// Makes one call on a connection of its own.
+fn call<T>(address: &str, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> Result<T, Status> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let channel = Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
+        send(channel).await.map(Response::into_inner)
+    })
+}
+
+fn console<T>(
+    cluster: &Cluster,
+    node: u64,
+    send: impl AsyncFnOnce(&mut ConsoleServiceClient<Channel>) -> Result<Response<T>, Status>,
+) -> Result<T, Status> {
+    call(&cluster.admin_address(node), async |channel| send(&mut ConsoleServiceClient::new(channel)).await)
+}
+
+fn one_node() -> Cluster {
+    let mut cluster = Cluster::new(1);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    cluster
+}
+
+/// Executes commands, all of which must succeed.
+fn submit(cluster: &Cluster, commands: impl IntoIterator<Item = Command>) {
+    let commands: Vec<_> = commands.into_iter().map(|command| v1::Command { command: Some(command) }).collect();
+    for commands in commands.chunks(1_000) {
+        let mut batch = tonic::Request::new(v1::SubmitBatchRequest { batch_id: 0, commands: commands.to_vec() });
+        batch.set_timeout(crate::harness::WAIT_TIMEOUT);
+        let send = async |channel| IssuanceServiceClient::new(channel).submit_batch(batch).await;
+        for result in call(&cluster.client_address(1), send).unwrap().results {
+            assert!(!matches!(result.result, Some(v1::command_result::Result::Error(_))), "{result:?}");
+        }
+    }
+}
+
+fn order_id(order: u32) -> String {
+    format!("0192f0c1-2345-7abc-8def-{order:012}")
+}
+
+fn place(order: u32, quantity: u32) -> Command {
+    let (account_id, series_code) = ("buyer".to_owned(), "CPN".to_owned());
+    Command::PlaceOrder(v1::PlaceOrderRequest { order_id: order_id(order), account_id, series_code, quantity })
+}
+
+/// `name` is `GATEWAY/ID`.
+fn payment(name: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentRequest {
+    let (gateway, payment_id) = name.split_once('/').map(|(gateway, id)| (gateway.to_owned(), id.to_owned())).unwrap();
+    v1::RecordPaymentRequest { gateway, payment_id, order_id: order_id(order), amount_idr, ..Default::default() }
+}
+
+fn pay(name: &str, order: u32, amount_idr: i64) -> Command {
+    Command::RecordPayment(payment(name, order, amount_idr))
+}
+
+/// Runs a command line whose arguments have no spaces.
+fn run(cluster: &Cluster, line: &str) {
+    cluster.json(None, &line.split(' ').collect::<Vec<_>>());
+}
+
+/// Undoes the payment's settlement if it has one, or else the payment.
+fn correct(cluster: &Cluster, name: &str, reason: &str) {
+    let v1::RecordPaymentRequest { gateway, payment_id, .. } = payment(name, 0, 0);
+    let request = v1::GetPaymentRequest { gateway, payment_id, ..Default::default() };
+    let send = async |channel| IssuanceServiceClient::new(channel).get_payment(request).await;
+    let found = call(&cluster.client_address(1), send).unwrap().payment.unwrap();
+    let entry = found.refund.and_then(|refund| refund.settled?.position).or(found.recorded).unwrap();
+    run(cluster, &format!("payment correct {name} --reason {reason} --entry {}.{} --yes", entry.log_index, entry.offset));
+}
