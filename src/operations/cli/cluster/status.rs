@@ -15,6 +15,7 @@ use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::ledger::order::short_name;
 use crate::operations::cli::output::{self, Record, note};
+use crate::operations::cli::typed;
 use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
@@ -23,7 +24,7 @@ use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
 pub(crate) struct StatusArgs {
     /// Refresh at this interval until Ctrl-C; each refresh prints an array with -o json, or a
     /// document with -o yaml
-    #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = output::parse_interval)]
+    #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = typed::interval)]
     watch: Option<Duration>,
 }
 

@@ -21,8 +21,6 @@ use serde_json::{Map, Value};
 pub(super) use self::spreadsheet::csv;
 pub(super) use self::words::{counted, duration, rupiah};
 use super::exit::{Code, Failure};
-use super::typed;
-use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
 use crate::operations::telemetry::{escape, escape_lines};
 
 /// Formats one line of a message, and prints it on standard error.
@@ -82,16 +80,6 @@ pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Recor
         Format::Yaml => format!("---\n{}", yaml(&array(records))),
     };
     write(&text)
-}
-
-/// Parses a refresh interval.
-pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
-    let every = typed::duration(text)?;
-    if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
-        return Ok(every);
-    }
-    let shown = |duration| humantime::format_duration(duration).to_string();
-    Err(format!("must be {} to {}", shown(REFRESH_INTERVAL_MIN), shown(REFRESH_INTERVAL_MAX)))
 }
 
 fn table(columns: &[&str], records: &[Record]) -> String {
@@ -250,15 +238,6 @@ mod tests {
         let yaml = yaml_serde::to_string(&told).unwrap();
         assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), told, "{yaml}");
         assert!(yaml.contains("version: '0.10'"), "text that looks like a number stays text: {yaml}");
-    }
-
-    #[test]
-    fn refresh_interval_is_bounded() {
-        assert_eq!(parse_interval("2s"), Ok(Duration::from_secs(2)));
-        for out in ["99ms", "0s", "61m"] {
-            assert_eq!(parse_interval(out).unwrap_err(), "must be 100ms to 1h");
-        }
-        assert!(parse_interval("soon").is_err());
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::output::note;
 use crate::domain::{Gateway, serial_code};
+use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
 use crate::operations::config::input;
 
 const INDONESIAN_UNITS: [(&str, &str); 7] =
@@ -79,6 +80,16 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
     input::duration(&text).or_else(|_| input::duration(&english()))
 }
 
+/// Parses a refresh interval.
+pub(super) fn interval(text: &str) -> Result<Duration, String> {
+    let every = duration(text)?;
+    if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
+        return Ok(every);
+    }
+    let shown = |duration| humantime::format_duration(duration).to_string();
+    Err(format!("must be {} to {}", shown(REFRESH_INTERVAL_MIN), shown(REFRESH_INTERVAL_MAX)))
+}
+
 /// Returns the clean spelling of an existing series' code. The node validates it.
 pub(super) fn series(text: &str) -> Result<String, &'static str> {
     Ok(serial_code::normalize_series(input::unquote(text)))
@@ -128,6 +139,15 @@ mod tests {
         assert_eq!(count::<u16>("70.000"), Err("is too large"));
         assert_eq!(["75", "75%", "75 %"].map(percent), [Ok(75); 3]);
         assert!(percent("0.75").is_err() && log_index("812.100").is_err());
+    }
+
+    #[test]
+    fn refresh_interval_is_bounded() {
+        assert_eq!(interval("2s"), Ok(Duration::from_secs(2)));
+        for out in ["99ms", "0s", "61m"] {
+            assert_eq!(interval(out).unwrap_err(), "must be 100ms to 1h");
+        }
+        assert!(interval("soon").is_err());
     }
 
     #[test]

@@ -40,7 +40,7 @@ const KEY_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Debug, Args)]
 pub(crate) struct TopArgs {
     /// Refresh interval
-    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_interval)]
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = typed::interval)]
     every: Duration,
     /// Exit after this many refreshes
     #[arg(long, value_name = "NUMBER", value_parser = typed::count::<u64>)]
