@@ -20,6 +20,8 @@ pub const RESPONSE_CODES_MAX: u32 = 20_000;
 const _: () = assert!(RESPONSE_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
 /// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
 pub const CODES_PER_YIELD: u32 = 1_000;
+/// Values in a JSON body, nested ones included. A full batch of payments has under half as many.
+pub const JSON_VALUES_MAX: usize = 32 * BATCH_COMMANDS_MAX;
 /// Characters of a client's own text that an error quotes.
 pub const QUOTED_CHARS_MAX: usize = 64;
 /// Width of one module of a QR image, in pixels. A stamp's image is then about 400 pixels wide.

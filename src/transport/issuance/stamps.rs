@@ -42,7 +42,7 @@ impl<N: LedgerNode> StampService for Issuance<N> {
         let v1::CheckStampRequest { code, document_sha256 } = request.into_inner();
         let checked = async {
             let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
-            let verified = self.verify(&request, &Rights::default(), within).await?;
+            let verified = self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
             // The log index would tell the public how busy the seller is.
             Ok(Response::new(v1::VerifySerialResponse { order_id: String::new(), mark: None, ..verified }))
         };
@@ -66,6 +66,14 @@ impl<N: LedgerNode> StampService for Issuance<N> {
             Ok(Response::new(draw(format!("{base}/verify/{}", verified.code), format)?))
         };
         self.calls.get_stamp_qr.count(drawn).await
+    }
+}
+
+/// Removes what an error says about the cluster, such as the leader's address.
+fn for_the_public(failure: Failure) -> Failure {
+    match failure.reason {
+        Reason::InvalidField => failure,
+        reason => Failure::new(reason, "the stamp could not be checked: try again"),
     }
 }
 

@@ -5,12 +5,10 @@
 //! thousand in Indonesia and twenty in JSON, so a number with a point is refused. So are a
 //! misspelt field and a repeated one, which would otherwise be dropped without a word.
 
-use std::fmt;
-
 use prost_reflect::{DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor, Value as Field};
-use serde::de::{self, Deserialize, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
+use super::json_check::{check, quoted};
 use super::to_json::enum_names;
 use crate::limits;
 use crate::transport::errors::Failure;
@@ -21,8 +19,8 @@ pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
     if body.trim_ascii().is_empty() {
         return Ok(Map::new());
     }
-    let parsed = serde_json::from_slice::<UniqueKeys>(body).and_then(|_| serde_json::from_slice(body));
-    match parsed.map_err(|error| Failure::invalid("body", format_args!("is not valid JSON in UTF-8: {error}")))? {
+    let parsed = check(body).and_then(|()| serde_json::from_slice(body));
+    match parsed.map_err(|error| Failure::invalid("body", format_args!("cannot be read as JSON: {error}")))? {
         Value::Object(fields) => Ok(fields),
         _ => Err(Failure::invalid("body", "must be a JSON object")),
     }
@@ -57,11 +55,6 @@ pub(super) fn field(described: &MessageDescriptor, name: &str, path: &str) -> Re
         let advice = if known.is_empty() { "there are none".to_owned() } else { format!("use {}", known.join(", ")) };
         Failure::invalid(format!("{path}{}", quoted(name)), format_args!("is not a field: {advice}"))
     })
-}
-
-/// Returns the start of a client's text, without control characters.
-pub(super) fn quoted(text: &str) -> String {
-    text.chars().take(limits::QUOTED_CHARS_MAX).flat_map(char::escape_debug).collect()
 }
 
 /// Returns the JSON for a query parameter of this kind. Text that does not fit stays text, and
@@ -118,46 +111,4 @@ fn enum_number(described: &EnumDescriptor, json: &Value) -> Result<i32, String> 
         .find(|(_, name)| json.as_str() == Some(name))
         .map(|(number, _)| number)
         .ok_or_else(|| format!("must be one of {}", allowed().map(|(_, name)| name).collect::<Vec<_>>().join(", ")))
-}
-
-/// Any JSON in which no object has the same key twice.
-struct UniqueKeys;
-
-impl<'de> Deserialize<'de> for UniqueKeys {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Self)
-    }
-}
-
-macro_rules! accept {
-    ($($visit:ident($($scalar:ty)?)),*) => {
-        $(fn $visit<E>(self $(, _: $scalar)?) -> Result<Self, E> {
-            Ok(self)
-        })*
-    };
-}
-
-impl<'de> Visitor<'de> for UniqueKeys {
-    type Value = Self;
-
-    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        IgnoredAny.expecting(formatter)
-    }
-
-    accept!(visit_unit(), visit_bool(bool), visit_i64(i64), visit_u64(u64), visit_f64(f64), visit_str(&str));
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self, A::Error> {
-        while items.next_element::<Self>()?.is_some() {}
-        Ok(self)
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self, A::Error> {
-        let mut keys = std::collections::BTreeSet::new();
-        while let Some((key, Self)) = entries.next_entry::<String, Self>()? {
-            if let Some(key) = keys.replace(key) {
-                return Err(de::Error::custom(format_args!("the key \"{}\" is given twice", quoted(&key))));
-            }
-        }
-        Ok(self)
-    }
 }

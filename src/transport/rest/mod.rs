@@ -6,6 +6,7 @@
 
 mod discard;
 mod from_json;
+mod json_check;
 mod openapi;
 mod pages;
 mod problem;

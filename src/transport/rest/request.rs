@@ -14,7 +14,7 @@ use tonic::body::Body;
 
 use super::problem::Problem;
 use super::routes::{Operation, PathFields};
-use super::{JSON, from_json};
+use super::{JSON, from_json, json_check};
 use crate::limits;
 use crate::transport::admission::decoder::Decoder;
 use crate::transport::errors::Failure;
@@ -72,7 +72,7 @@ fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -
         (true, None) => from_json::object(body)?,
         (true, Some((name, _))) => {
             return Err(Failure::invalid(
-                from_json::quoted(&name),
+                json_check::quoted(&name),
                 "must not be in the query: a POST has its fields in the body",
             ));
         }

@@ -1,10 +1,11 @@
 //! Each REST route against the same ledger as gRPC, and the problems that refusals become.
 
 use serde_json::{Value, json};
+use stampede::domain::{SeriesCode, StampNumber, serial_code};
 use stampede::proto::v1;
 
 use super::{JSON, buy, get, order, order_id, payment, post, send, send_in};
-use crate::support::start_with_series;
+use crate::support::{key, start_with_series};
 
 #[tokio::test]
 async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
@@ -152,6 +153,16 @@ async fn public_check_shows_nothing_about_the_buyer() {
 }
 
 #[tokio::test]
+async fn failed_public_check_shows_nothing_about_the_cluster() {
+    let node = crate::support::start().await;
+    let series = SeriesCode::new("AAA").unwrap();
+    let route = format!("GET /verify/api/{}", serial_code::encode(&key(), series, StampNumber::new(1).unwrap()));
+    let problem = send(&node, &route, &[("Stampede-Timeout-Ms", "200")], "").await.problem(503, "NO_LEADER", "retry");
+    assert_eq!(json!([problem["detail"], problem["metadata"]]), json!(["the stamp could not be checked: try again", {}]));
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn qr_image_is_only_for_issued_stamps() {
     let node = start_with_series().await;
     let code = buy(&node, 1).await;
@@ -160,9 +171,8 @@ async fn qr_image_is_only_for_issued_stamps() {
         assert_eq!((image.status, image.headers["content-type"].to_str().unwrap()), (200, kind));
         assert!(image.body.starts_with(start));
     }
-    let series = stampede::domain::SeriesCode::new("AAA").unwrap();
-    let unsold =
-        stampede::domain::serial_code::encode(&crate::support::key(), series, stampede::domain::StampNumber::new(50).unwrap());
+    let series = SeriesCode::new("AAA").unwrap();
+    let unsold = serial_code::encode(&key(), series, StampNumber::new(50).unwrap());
     for wrong in [unsold.as_str(), &code.replacen("AAA", "AAB", 1), "nonsense"] {
         get(&node, &format!("/v1/stamps/{wrong}/qr")).await.problem(404, "STAMP_UNKNOWN", "none");
     }

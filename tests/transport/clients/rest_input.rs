@@ -62,10 +62,11 @@ async fn doubtful_bodies_are_refused_and_change_nothing() {
         ),
         ("/v1/batches", batch(json!({ "place_order": order(1), "void_order": {} })), "commands[0].void_order", "together with"),
         ("/v1/batches", json!({ "commands": vec![json!({}); 1_001] }).to_string(), "commands", "1000"),
+        ("/v1/batches", format!(r#"{{"commands":[{}0]}}"#, r#"{"":0},"#.repeat(500_000)), "body", "more than 32000 values"),
     ];
     for (path, body, field, cause) in rows {
         let problem = send(&node, &format!("POST {path}"), &[JSON], body.clone()).await.problem(400, "INVALID_FIELD", "none");
-        assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(cause), "{body}: {problem}");
+        assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(cause), "{body:.200}: {problem}");
     }
     assert_eq!(last_index(&mut node).await, before);
     node.stop().await;

@@ -54,6 +54,11 @@ fn rewrite(text: &str, order: Option<DateOrder>) -> Result<String, &'static str>
     let parts: Vec<_> =
         text.split(|c: char| c.is_whitespace() || "/-.,:".contains(c)).filter(|part| !["", "pukul"].contains(part)).collect();
     let [first, second, third, rest @ ..] = &parts[..] else { return Err(UNKNOWN) };
+    // After the date, only a dash that stands alone is a separator. Any other starts an offset.
+    let after_date = &text[third.as_ptr().addr() - text.as_ptr().addr() + third.len()..];
+    if after_date.strip_prefix(" - ").unwrap_or(after_date).contains('-') {
+        return Err(UNKNOWN);
+    }
     let number = |part: &str| part.parse::<usize>().ok().filter(|_| !part.starts_with('+')).ok_or(UNKNOWN);
     let named =
         |part: &str| MONTHS.iter().position(|names| names.split(' ').any(|name| part.starts_with(name))).map(|at| at + 1);
@@ -95,6 +100,7 @@ mod tests {
             ("5 Oktober 2026 pukul 15.14 WITA", None),
             ("Oct 5, 2026 2:14 PM", None),
             ("05-Okt-26 14:14", None),
+            ("5 Oct 2026 - 14:14", None),
             ("05 Oct 2026 15:14:00 +08:00", None),
             ("05/10/2026 14.14.00", Some(DateOrder::Dmy)),
             ("10/5/26 2:14:00 pm", Some(DateOrder::Mdy)),
@@ -105,6 +111,9 @@ mod tests {
         assert!(parse("05/10/2026 14:14", None).unwrap_err().contains("--date-order"));
         for bad in ["", "46300.59", "########", "31/02/2026", "5 Smarch 2026"] {
             assert_eq!(parse(bad, None), Err(UNKNOWN.to_owned()), "{bad}");
+        }
+        for offset in ["2 Sep 2024 14:00 -07", "2024/09/02 14:00-07", "2 Sep 2024-07:00"] {
+            assert!(parse(offset, None).is_err() && standardize(offset).is_err(), "{offset} was read as a time of day");
         }
     }
 }

@@ -47,7 +47,14 @@ fn unsigned(text: &str) -> &str {
 }
 
 pub(super) fn rupiah(text: &str) -> Result<i64, &'static str> {
-    whole_rupiah(unsigned(text)).ok_or("must be whole rupiah, such as 20000, 20.000 or Rp20.000,00")
+    let text = unsigned(text);
+    // Typed by hand, 20.00 is more likely 20.000 without its last zero than twenty rupiah.
+    let has_cents = text
+        .rsplit_once([',', '.'])
+        .is_some_and(|(before, after)| before.ends_with(|c: char| c.is_ascii_digit()) && after.trim_start().starts_with('0'));
+    whole_rupiah(text)
+        .filter(|idr| !(has_cents && (1..1_000).contains(idr)))
+        .ok_or("must be whole rupiah, such as 20000, 20.000 or Rp20.000,00")
 }
 
 pub(super) fn count<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
@@ -115,14 +122,15 @@ mod tests {
         for text in plain.into_iter().chain(named) {
             assert_eq!(whole_rupiah(text), Some(20_000), "{text}");
         }
-        assert_eq!([" +20000\r", "'Rp1.020.000'", "0"].map(rupiah), [Ok(20_000), Ok(1_020_000), Ok(0)]);
+        assert_eq!([" +20000\r", "'Rp1.020.000'", "0", "Rp500,-"].map(rupiah), [Ok(20_000), Ok(1_020_000), Ok(0), Ok(500)]);
     }
 
     #[test]
     fn doubtful_amount_is_refused_with_the_wanted_form() {
         let misgrouped = ["2.00.000", "20000.000", "20.000,000", "20.000.00", "20,000,0", "20 00", "0.500", ".000"];
+        let short_of_zeros = ["20.00", "Rp20,00", "200.0 IDR"];
         let others = ["", "Rp", "-20000", "20000.50", "20,5", "2E+04", "$20000", "20rb", "1,5jt", "9223372036854775808"];
-        for text in misgrouped.into_iter().chain(others) {
+        for text in misgrouped.into_iter().chain(short_of_zeros).chain(others) {
             assert!(rupiah(text).is_err_and(|why| why.contains("such as 20000")), "{text}");
         }
         assert_eq!(whole_rupiah("+20000"), None, "a sign in a statement gives a direction");

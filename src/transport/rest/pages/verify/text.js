@@ -25,7 +25,7 @@ const en = {
     matches: ["Valid for this document", "The stamp is genuine, and was put on exactly this file."],
     otherDocument: [
       "Stamped on another document",
-      "The stamp is genuine, but was put on a different file. Editing, scanning or saving a document again also makes it a different file.",
+      "The stamp is genuine, but was put on a different file. Editing, scanning, saving again or adding the QR image also makes a document a different file, so choose the original.",
     ],
     stamped: [
       "Genuine stamp, document not checked",
@@ -83,7 +83,7 @@ const id = {
     matches: ["Sah untuk dokumen ini", "Meterai ini asli dan dibubuhkan tepat pada berkas ini."],
     otherDocument: [
       "Dibubuhkan pada dokumen lain",
-      "Meterai ini asli, tetapi dibubuhkan pada berkas yang berbeda. Dokumen yang disunting, dipindai, atau disimpan ulang juga menjadi berkas yang berbeda.",
+      "Meterai ini asli, tetapi dibubuhkan pada berkas yang berbeda. Dokumen yang disunting, dipindai, disimpan ulang, atau ditambahi gambar QR juga menjadi berkas yang berbeda, jadi pilihlah berkas aslinya.",
     ],
     stamped: [
       "Meterai asli, dokumen belum diperiksa",
