@@ -45,9 +45,9 @@ struct Tables {
     aliases: BTreeMap<PaymentName, Option<PaymentId>>,
     /// The earliest stamping here of each account's documents.
     first_stampings: BTreeMap<(AccountId, DocumentDigest), Stamping>,
-    /// For each account, the place of issue up to which the base's orders are known to have no
-    /// unused stamp left. Without it, every command of a batch would pass those orders again.
-    spent_through: RefCell<BTreeMap<AccountId, Place>>,
+    /// For each account, an order of the base before which none has an unused stamp left. Without
+    /// it, every command of a batch would search the base from the start.
+    search_from: RefCell<BTreeMap<AccountId, OrderId>>,
 }
 
 /// The old and the new value of one record.
@@ -264,19 +264,18 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     /// Scans every order in the batch, but only if the base has no unused stamp for the account.
     fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, V::Error> {
         let issued = |order: &Order| order.issue().map(|issue| issue.place);
-        let spent_through = self.tables.spent_through.borrow().get(account).copied();
-        let mut passed = after.max(spent_through);
-        while let Some(listed) = self.base.next_unused(account, passed)? {
-            let place = listed.issue().expect("an order with unused stamps is issued").place;
-            let current = self.tables.orders.borrow_mut().get(&listed.id, |_| Ok::<_, V::Error>(Some(listed.clone())))?;
+        let known = self.tables.search_from.borrow().get(account).copied().filter(|_| after.is_none());
+        let mut next = known.map_or_else(|| self.base.next_unused(account, after), |id| self.order(id))?;
+        while let Some(listed) = next {
+            let (id, place) = (listed.id, issued(&listed));
+            if after.is_none() {
+                self.tables.search_from.borrow_mut().insert(account.clone(), id);
+            }
+            let current = self.tables.orders.borrow_mut().get(&id, |_| Ok::<_, V::Error>(Some(listed)))?;
             if let Some(order) = current.filter(|order| order.unused_stamps() > 0) {
                 return Ok(Some(order));
             }
-            passed = Some(place);
-            // With a later start, the orders in between were not looked at.
-            if after <= spent_through {
-                self.tables.spent_through.borrow_mut().insert(account.clone(), place);
-            }
+            next = self.base.next_unused(account, place)?;
         }
         // What was issued here is newer than everything in the base.
         let orders = self.tables.orders.borrow();

@@ -164,11 +164,27 @@ impl Cursor<'_> {
     pub(super) fn read_last<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
         self.raw.seek_to_last();
         self.status().map_err(rocks("read the ledger"))?;
-        // Of equal keys the newest layer's counts, and `max_by` returns the last.
-        let last = self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..&self.end[..]));
-        let last = last.max_by(|(one, _), (other, _)| one.cmp(other));
-        self.buffered = last.filter(|(key, _)| Some(&key[..]) >= self.raw.key()).and_then(|(key, value)| Some((key, value?)));
+        self.buffered = self.last_buffered(&self.end);
         Ok(self.item().map(|(key, value)| read(key, value)))
+    }
+
+    /// Moves to the last item before `key`, in a range as for [`Self::read_last`]. Only another
+    /// seek may follow.
+    pub(super) fn seek_before(&mut self, key: &[u8]) {
+        let key = [&self.start[..self.prefix_bytes], key].concat();
+        self.raw.seek_for_prev(&key);
+        if self.raw.key() == Some(&key[..]) {
+            self.raw.prev();
+        }
+        self.buffered = self.last_buffered(&key);
+    }
+
+    /// Returns the buffers' last item before `end`, unless `raw` is at a later one.
+    fn last_buffered(&self, end: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+        // Of equal keys the newest layer's counts, and `max_by` returns the last.
+        let last = self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..end));
+        let (key, value) = last.max_by(|(one, _), (other, _)| one.cmp(other))?;
+        value.filter(|_| Some(&key[..]) >= self.raw.key()).map(|value| (key, value))
     }
 
     pub(super) fn next(&mut self) {

@@ -62,26 +62,37 @@ impl Entry {
     }
 }
 
-/// Marks the order that was issued at `issued` as spent, in one run with its spent neighbours.
-pub(super) fn join_runs(
+/// Marks orders as spent, each in one run with its spent neighbours. They are given by account and
+/// place of issue.
+pub(super) fn join_runs<'a>(
     records: &Records<'_, impl ReadSource>,
     buffer: &WriteBuffer,
-    account: &AccountId,
-    issued: Place,
+    spent: impl Iterator<Item = (&'a AccountId, Place)>,
 ) -> Result<(), StorageError> {
-    let ((start, end), key) = (keys::of_account(Table::IssuedOrders, account), keys::issued_order(account, issued));
-    let next = records.range(keys::successor(&key), end).read_first(|_, value| Entry::decode(value))?.transpose()?;
-    let previous = records.range(start, key).read_last(|_, value| Entry::decode(value))?.transpose()?;
-    let [first, last] = [previous, next].map(|neighbour| match neighbour {
-        Some(Entry::Spent { other_end }) => other_end,
-        Some(Entry::Unused(_)) | None => issued,
-    });
-    Entry::Spent { other_end: last }.put(buffer, records.drill, account, first);
-    if last != first {
-        Entry::Spent { other_end: first }.put(buffer, records.drill, account, last);
-    }
-    if first != issued && last != issued {
-        Entry::Spent { other_end: last }.put(buffer, records.drill, account, issued);
+    // They share a cursor, because creating one costs more than a seek.
+    let mut cursor = records.range(Table::IssuedOrders.start(), Table::IssuedOrders.end());
+    for (account, issued) in spent {
+        let key = keys::issued_order(account, issued);
+        let end_of_run = |cursor: &Cursor<'_>| -> Result<Place, StorageError> {
+            cursor.status().map_err(rocks("read the ledger"))?;
+            let neighbour = cursor.item().filter(|(other, _)| other.starts_with(&key[..key.len() - keys::PLACE_BYTES]));
+            Ok(match neighbour.map(|(_, value)| Entry::decode(value)).transpose()? {
+                Some(Entry::Spent { other_end }) => other_end,
+                Some(Entry::Unused(_)) | None => issued,
+            })
+        };
+        cursor.seek_before(&key);
+        let first = end_of_run(&cursor)?;
+        cursor.seek(&keys::successor(&key));
+        let last = end_of_run(&cursor)?;
+
+        Entry::Spent { other_end: last }.put(buffer, records.drill, account, first);
+        if last != first {
+            Entry::Spent { other_end: first }.put(buffer, records.drill, account, last);
+        }
+        if first != issued && last != issued {
+            Entry::Spent { other_end: last }.put(buffer, records.drill, account, issued);
+        }
     }
     Ok(())
 }

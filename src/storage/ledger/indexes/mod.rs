@@ -37,12 +37,12 @@ impl IndexWriter {
             buffer.delete(&key);
         }
         match (before, after) {
-            (Some(Change::Order(before)), Change::Order(order)) => {
-                if before.issue().is_none() || before.unused_stamps() != order.unused_stamps() {
-                    self.count_unused(buffer, drill, order);
-                }
+            (Some(Change::Order(before)), Change::Order(order))
+                if before.issue().is_none() || before.unused_stamps() != order.unused_stamps() =>
+            {
+                self.count_unused(buffer, drill, order);
             }
-            (_, Change::Order(order)) => {
+            (None, Change::Order(order)) => {
                 add_order(buffer, drill, order);
                 self.count_unused(buffer, drill, order);
             }
@@ -66,8 +66,9 @@ impl IndexWriter {
             let order = view::order(&Records { source: store, drill }, stamping.order)?;
             add_stamping(store.buffer(), drill, &order.ok_or_else(stamping_without_order)?.account, &stamping);
         }
-        for (drill, account, place) in self.spent {
-            issued::join_runs(&Records { source: store, drill }, store.buffer(), &account, place)?;
+        for of_ledger in self.spent.chunk_by(|one, next| one.0 == next.0) {
+            let spent = of_ledger.iter().map(|(_, account, issued)| (account, *issued));
+            issued::join_runs(&Records { source: store, drill: of_ledger[0].0 }, store.buffer(), spent)?;
         }
         Ok(())
     }
