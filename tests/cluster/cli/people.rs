@@ -101,7 +101,7 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
     cluster.json(None, &["stamp", "apply", &order, "--sha256", &digests[1], "--yes"]);
     assert_eq!(stamped(), 2);
 
-    for (terms, shown) in [("--face-value 10.00", "cost Rp10,"), ("--payment-window 3.600s", "within 3s 600ms")] {
+    for (terms, shown) in [("--face-value 10", "cost Rp10,"), ("--payment-window 3.600s", "within 3s 600ms")] {
         let (code, screen) = at_terminal(&cluster, &format!("series open B24 --capacity 5 {terms}"), "\n");
         assert!(code == 5 && screen.contains(shown), "{screen}");
     }

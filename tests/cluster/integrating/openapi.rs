@@ -39,6 +39,13 @@ fn node_conforms_to_its_openapi_document() {
         return skip("schemathesis and curl");
     }
     let cluster = one_node(&[]);
+    // The document's examples name this order and this payment, so responses have whole records.
+    let order = "0191b1c2-7a00-7000-8000-000000000001";
+    cluster.json(
+        None,
+        &["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", order, "--account", "shop.buyer-1"],
+    );
+    cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--payment-id", "p-1"]);
     download(&cluster, "/v1/openapi.json", "openapi.json");
     let mut document: Value = serde_json::from_slice(&fs::read(cluster.path("openapi.json")).unwrap()).unwrap();
     let routes = document["paths"].as_object().unwrap().len();
@@ -74,7 +81,8 @@ fn node_conforms_to_its_openapi_document() {
     run.args(["--seed", "1", "--max-examples", "40", "--generation-database", "none", "--suppress-health-check", "too_slow"]);
     let report = stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
     assert!(report.contains(&format!("Tested: {routes}\n")), "{report}");
-    assert!(cluster.json(None, &["order", "list"]).to_string().contains("\"issued\""), "no request got as far as a sale");
+    let payments = cluster.json(None, &["payment", "list"]).to_string();
+    assert!(payments.matches("\"payment_id\"").count() > 1, "no generated payment reached the ledger: {payments}");
     assert!(cluster.stampede(&["check", "invariants"]).status.success());
 }
 
