@@ -81,8 +81,8 @@ fn node_conforms_to_its_openapi_document() {
     run.args(["--seed", "1", "--max-examples", "40", "--generation-database", "none", "--suppress-health-check", "too_slow"]);
     let report = stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
     assert!(report.contains(&format!("Tested: {routes}\n")), "{report}");
-    let payments = cluster.json(None, &["payment", "list"]).to_string();
-    assert!(payments.matches("\"payment_id\"").count() > 1, "no generated payment reached the ledger: {payments}");
+    let payments = cluster.json(None, &["payment", "list"]);
+    assert!(payments.as_array().unwrap().len() > 1, "no generated payment reached the ledger: {payments}");
     assert!(cluster.stampede(&["check", "invariants"]).status.success());
 }
 
