@@ -63,7 +63,7 @@ pub trait LedgerView {
         Ok(None)
     }
 
-    /// Of the account's orders that have unused stamps, the first that was issued after `after`. The
+    /// The account's first order that has unused stamps and was issued after `after`. The
     /// default is for a ledger at feature level 0, where no command asks.
     fn next_unused(&self, _account: &AccountId, _after: Option<Place>) -> Result<Option<Order>, Self::Error> {
         Ok(None)
