@@ -412,7 +412,8 @@ impl Cluster {
         all.join(",")
     }
 
-    fn client(&self) -> Command {
+    /// The program, with the addresses and the credentials of this cluster.
+    pub(crate) fn client(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
         command.env("STAMPEDE_SERVER", self.list(|ports| ports.client)).env("STAMPEDE_ADMIN", self.list(|ports| ports.admin));
         command.env("STAMPEDE_CONTEXT", "none").env("STAMPEDE_TLS_DIR", self.tls_dir.clone().unwrap_or_default());

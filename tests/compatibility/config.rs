@@ -15,13 +15,17 @@ cluster = { members = [{ id = 1, client = "127.0.0.1:7700", peer = "127.0.0.1:77
 "#;
 
 /// Settings that the defaults do not show.
-const OTHER_SETTINGS: [&str; 6] = [
+const OTHER_SETTINGS: [&str; 10] = [
     r#"cluster.members = [{ id = 1, client = "a:1", peer = "a:2", admin = "a:3", dial = "a:4" }]"#,
     r#"log.format = "text""#,
     r#"log.level = "debug""#,
     r#"log.level = "error""#,
     r#"log.level = "trace""#,
     r#"log.level = "warn""#,
+    r#"raft.profile = "region""#,
+    r#"raft.profile = "zone""#,
+    r#"security.roles = "enforce""#,
+    r#"security.roles = "open""#,
 ];
 
 fn config(folder: &Path, arguments: &[&str], variable: Option<(&str, &str)>) -> Output {

@@ -7,10 +7,10 @@ use serde_json::json;
 
 use crate::harness::{Cluster, XENDIT_TOKEN};
 use crate::support::json;
-use crate::workload::{self, Client, EVENTS_PER_ROUND, order_id};
+use crate::workload::{self, Client, EVENTS_PER_ROUND, level_one, order_id, secure};
 
 fn read_ledger(client: &mut Client) {
-    for line in workload::reads(client) {
+    for line in workload::reads(client, "buyer") {
         client.run(&line);
     }
     let order = client.run(&format!("order get {}", order_id(1, 1)));
@@ -23,11 +23,10 @@ fn read_ledger(client: &mut Client) {
 }
 
 fn export_audit(client: &mut Client) {
-    let folder = tempfile::tempdir().unwrap();
-    let export = folder.path().join("audit.jsonl");
+    let export = client.file("audit.jsonl");
     client.run("audit head");
-    client.run(&format!("audit export {}", export.display()));
-    client.run(&format!("audit verify {}", export.display()));
+    client.run(&format!("audit export {export}"));
+    client.run(&format!("audit verify {export}"));
     for line in fs::read_to_string(export).unwrap().lines() {
         client.keys.extend(json::keys("audit.jsonl", &serde_json::from_str(line).unwrap()));
     }
@@ -52,6 +51,8 @@ fn operate(client: &mut Client) {
         "check hash",
         "check invariants",
         "member list",
+        "upgrade status",
+        "upgrade finalize",
         "log-level set debug --for 1m",
         "log-level show",
         "log-level reset",
@@ -66,6 +67,50 @@ fn operate(client: &mut Client) {
     }
 }
 
+fn use_statements(client: &mut Client) {
+    let (statement, payouts) = (client.file("statement.csv"), client.file("payouts.csv"));
+    let row = format!("2024-09-02 10:14:51,{},10000.00,Settlement", order_id(9, 8));
+    fs::write(&statement, format!("Date & time,Order ID,Amount,Transaction status\n{row}\n")).unwrap();
+    client.run_expecting(12, &format!("reconcile --gateway midtrans {statement}"));
+    client.run_expecting(12, &format!("reconcile --gateway midtrans {statement} --summary"));
+    client.run(&format!("reconcile --gateway midtrans {statement} --apply --yes"));
+    fs::write(&payouts, "payment,amount,reference\nmanual/order-unknown-1,10000,transfer-9\n").unwrap();
+    client.run(&format!("refund settle --file {payouts}"));
+}
+
+/// The commands of TLS, backups, disaster recovery and the rest of feature level 1.
+fn run_secure_cluster() -> Client {
+    let (mut client, _) = secure::restore(&mut |client, node| client.cluster.start(node), &[]);
+    level_one::trade(&mut client, 2);
+    secure::manage_access(&mut client, 2);
+    for line in workload::reads(&mut client, level_one::ACCOUNT).into_iter().chain(secure::READS.map(str::to_owned)) {
+        client.run(&line);
+    }
+    // The restore, its gap and the rotation of the serial key have an event each.
+    client.run(&format!("events --limit {}", EVENTS_PER_ROUND + level_one::EVENTS_PER_ROUND + 3));
+    client.run(&format!("cert inspect {}", client.file("certs/admin-ops")));
+    client.run("context use test");
+    client.run("context delete test");
+    client
+        .run(&format!("member set-address 1 --client {}", client.cluster.client_address(1).replace("127.0.0.1", "localhost")));
+    export_audit(&mut client);
+
+    let target = client.file("target");
+    for command in ["create", "list", "verify"] {
+        client.run(&format!("backup {command} {target}"));
+    }
+    client.run(&format!("backup prune {target} --keep-last 1"));
+
+    client.cluster.nodes().into_iter().for_each(|node| client.cluster.kill(node));
+    let (survivor, node) = (client.file("survivor"), client.node_arguments(1));
+    fs::rename(client.cluster.data_dir(1), &survivor).unwrap();
+    client.run(&format!("repair log --data-dir {survivor}"));
+    client.run(&format!("member set-address --offline {}", client.node_arguments(2)));
+    client.run(&format!("recover plan --from {survivor}"));
+    client.run(&format!("recover apply --from {survivor} --confirm test {node}"));
+    client
+}
+
 #[test]
 fn released_keys_are_printed() {
     let mut cluster = Cluster::new(3);
@@ -74,9 +119,11 @@ fn released_keys_are_printed() {
     workload::trade(&mut client, 1);
     read_ledger(&mut client);
     use_files(&mut client);
+    use_statements(&mut client);
     operate(&mut client);
     workload::change_members(&mut client);
     export_audit(&mut client);
     drop(client.cluster);
+    client.keys.extend(run_secure_cluster().keys);
     json::check_keys("json-output.txt", &client.keys);
 }

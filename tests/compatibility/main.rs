@@ -9,7 +9,6 @@ mod support;
 
 mod commands;
 mod config;
-mod proto;
 mod rust_generics;
 #[path = "released/rust_paths.rs"]
 mod rust_paths;
@@ -21,21 +20,19 @@ mod rust_paths;
 mod harness;
 
 #[cfg(feature = "drill-controls")]
-mod audit_export;
+mod api;
 #[cfg(feature = "drill-controls")]
-mod data_directories;
+mod chart;
 #[cfg(feature = "drill-controls")]
 mod exit_codes;
-#[cfg(feature = "drill-controls")]
-mod fixtures;
-#[cfg(feature = "drill-controls")]
-mod http;
 #[cfg(feature = "drill-controls")]
 mod json_output;
 #[cfg(feature = "drill-controls")]
 mod log_events;
 #[cfg(feature = "drill-controls")]
 mod metrics;
+#[cfg(feature = "drill-controls")]
+mod stored;
 #[cfg(feature = "drill-controls")]
 mod workload;
 

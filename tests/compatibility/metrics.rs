@@ -1,10 +1,12 @@
-//! Metric names, types, labels and label values, from the pages of a running cluster.
+//! Metric names, types, labels and label values, from the pages of running clusters, and the names of
+//! the alerts and recording rules.
 
 use std::time::{Duration, Instant};
 
 use crate::harness::{Cluster, WAIT_TIMEOUT};
 use crate::support::contract::{self, Facts};
 use crate::support::metrics_page;
+use crate::workload::{Client, secure};
 
 const FILE: &str = "metrics.txt";
 
@@ -28,14 +30,37 @@ const OPEN_LABELS: [&str; 16] = [
     "version",
 ];
 
+/// The three labels that name a gRPC method, which queries match together.
+fn method_labels(sample: &str) -> Option<String> {
+    let (labels, _) = sample.strip_prefix("grpc_server_started_total{")?.split_once('}')?;
+    let labels: Facts = labels.split(',').filter(|label| label.starts_with("grpc_")).map(str::to_owned).collect();
+    Some(format!("grpc_server_started_total{{{}}}", Vec::from_iter(labels).join(",")))
+}
+
+/// One node with TLS and a backup target, which both have metrics of their own.
+fn secure_node() -> Cluster {
+    let mut client = Client::new(Cluster::new(1));
+    secure::create_files(&mut client);
+    let mut cluster = client.cluster;
+    // The first series needs a node with one serial key.
+    cluster.settings.retain(|setting| !setting.starts_with("serials."));
+    cluster.start_with(1, &[&format!("backup.target={}", cluster.path("backups").display())]);
+    cluster.until_started(1);
+    cluster.form();
+    cluster
+}
+
 /// Some series appear only on the leader, or after a first measurement, so this scrapes until none is missing.
-fn scrape_all(cluster: &Cluster) -> Facts {
+fn scrape_all(clusters: &[Cluster]) -> Facts {
     let released = contract::released(FILE);
     let mut today = Facts::new();
     let start = Instant::now();
     loop {
-        let pages = cluster.nodes().into_iter().filter_map(|node| cluster.http(node, "/metrics"));
-        today.extend(pages.flat_map(|(_, page)| metrics_page::facts(&page, &OPEN_LABELS)));
+        let pages = clusters.iter().flat_map(|it| it.nodes().into_iter().filter_map(|node| it.http(node, "/metrics")));
+        for (_, page) in pages {
+            today.extend(metrics_page::facts(&page, &OPEN_LABELS));
+            today.extend(page.lines().filter_map(method_labels));
+        }
         // A recording cannot know what it waits for.
         let is_complete =
             if contract::is_recording() { start.elapsed() > Duration::from_secs(10) } else { released.is_subset(&today) };
@@ -48,6 +73,15 @@ fn scrape_all(cluster: &Cluster) -> Facts {
 
 #[test]
 fn released_metrics_are_served() {
-    let today = scrape_all(&Cluster::running());
+    let today = scrape_all(&[Cluster::running(), secure_node()]);
     contract::check(FILE, &today);
+}
+
+#[test]
+fn released_alerts_and_recording_rules_keep_their_names() {
+    let rules =
+        [include_str!("../../cluster-config/monitoring/alerts.yml"), include_str!("../../cluster-config/monitoring/rules.yml")];
+    let names = rules.iter().flat_map(|file| file.lines()).filter_map(|line| line.trim().strip_prefix("- "));
+    let names = names.filter(|name| name.starts_with("alert: ") || name.starts_with("record: "));
+    contract::check("rules.txt", &names.map(str::to_owned).collect());
 }

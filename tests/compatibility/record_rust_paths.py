@@ -31,7 +31,10 @@ use crate::support::rust_paths::{fields, methods, paths};
 # rustdoc gives the defining path of a foreign trait, which may be private.
 FOREIGN_TRAITS = {"AsyncRuntime": "openraft::AsyncRuntime", "Message": "prost::Message", "Read": "std::io::Read"}
 # Generic types whose bounds this script cannot print, each with an instance to name its methods through.
-INSTANCES = {"stampede::consensus::Node": "stampede::transport::ClusterNode"}
+INSTANCES = {
+    "stampede::consensus::Node": "stampede::transport::ClusterNode",
+    "stampede::domain::caller::ShortText": "stampede::domain::caller::ShortText<1>",
+}
 
 
 def kind_of(item: Json) -> tuple[str, Any]:
@@ -63,6 +66,9 @@ class Crate:
                 is_module = item and "module" in item["inner"]
                 # The descriptor comparison covers the types that are generated from the proto files.
                 if item and not is_module and "/out/" in item["span"]["filename"]:
+                    continue
+                # The module for tests is outside the promise.
+                if name == "testing":
                     continue
                 self.names[path, "paths", ""].add(name)
                 if item and is_module:

@@ -1,6 +1,8 @@
 //! Cluster files. Loading one runs none of its commands and contacts no node.
 
 use std::fs;
+use std::path::Path;
+use std::process::Command;
 
 use stampede_chaos::cluster::ClusterFile;
 
@@ -27,6 +29,15 @@ cut = ["true", "{from}", "{to.unit}"]
 heal = ["true", "{from}", "{to.unit}"]
 "#;
 
+/// The keys of a secure cluster.
+const SECURE_KEYS: &str = r#"
+tls_dir = "certs/drill-weekly"
+api_key_file = "drill.key"
+webhook_tls = true
+rest = false
+nodes = [{ id = 1, client = "127.0.0.1:1", admin = "127.0.0.1:2", tls_name = "node1.example" }]
+"#;
+
 /// This stops loading when a key becomes mandatory.
 const FEWEST_KEYS: &str = r#"
 serial_key_file = "serial.key"
@@ -39,9 +50,14 @@ fn released_cluster_files_still_load() {
         let folder = examples.path().join("clusters");
         fs::write(folder.join("every-key.toml"), EVERY_KEY).unwrap();
         fs::write(folder.join("fewest-keys.toml"), FEWEST_KEYS).unwrap();
+        fs::write(folder.join("secure-keys.toml"), SECURE_KEYS).unwrap();
         let files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-        for secret in ["serial.key", "midtrans.keys", "xendit.tokens"] {
+        for secret in ["drill.key", "serial.key", "midtrans.keys", "xendit.tokens"] {
             fs::write(folder.join(secret), "07".repeat(32)).unwrap();
+        }
+        for command in ["cert create-ca test", "cert create-client drill weekly"] {
+            let mut stampede = Command::new(Path::new(tool::PROGRAM).with_file_name("stampede"));
+            assert!(stampede.current_dir(&folder).args(command.split(' ')).output().unwrap().status.success());
         }
         for file in files {
             ClusterFile::load(&file).unwrap_or_else(|error| panic!("no longer loads: {error:#}\n{ADVICE}"));

@@ -1,10 +1,12 @@
 //! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
+#![allow(deprecated, reason = "a deprecated method still works")]
 
 use stampede_chaos::{checks, cluster, crowd, evidence, figures, history, interrupt, network};
 
 use crate::support::rust_paths::any;
 
 const _: fn() = || {
+    let _ = || checks::Finding::unmeasured(any(), "");
     let _ = || checks::Finding::unsure(any(), "");
     let _ = || checks::Finding::violated(any(), any(), any(), String::new);
     let _ = || cluster::Binaries::run_command(any(), "", any());

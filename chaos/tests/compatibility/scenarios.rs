@@ -50,6 +50,7 @@ fn released_keys_and_values_are_accepted() {
         names::<scenario::Phases>("phases."),
         names::<scenario::Traffic>("traffic."),
         names::<scenario::Arrivals>("traffic.arrivals = "),
+        names::<scenario::Bulk>("traffic.bulk."),
         names::<scenario::Policy>("traffic.policy."),
         names::<scenario::Series>("traffic.series."),
         names::<scenario::Shares>("traffic.shares."),
@@ -70,6 +71,10 @@ fn released_keys_and_values_are_accepted() {
         names::<scenario::TimeBounds>("bounds."),
         names::<scenario::Guards>("guards."),
         names::<scenario::MoneyAtRisk>("guards.money_at_risk."),
+        names::<scenario::RealTraffic>("guards.real_traffic."),
+        names::<scenario::Alerts>("alerts."),
+        names::<scenario::Disaster>("disaster."),
+        names::<scenario::DisasterKind>("disaster.kind = "),
     ];
     contract::check("scenario-keys.txt", &today.into_iter().flatten().collect());
 }

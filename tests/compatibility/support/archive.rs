@@ -16,8 +16,8 @@ use super::contract;
 /// When recording a version that has no such fixture yet, first calls `write` to fill an empty folder, and archives that.
 pub(crate) fn unpack_all(name: &str, write: impl FnOnce(&Path)) -> Vec<TempDir> {
     let fixtures = contract::folder().join("fixtures");
-    if contract::is_recording() {
-        record(&fixtures.join(format!("{name}-{}.tar.gz", env!("CARGO_PKG_VERSION"))), write);
+    if let Some(version) = contract::recorded_release() {
+        record(&fixtures.join(format!("{name}-{version}.tar.gz")), write);
     }
     let mut unpacked = Vec::new();
     for entry in fs::read_dir(&fixtures).unwrap().map(Result::unwrap) {

@@ -10,9 +10,16 @@ pub(crate) type Facts = BTreeSet<String>;
 pub(crate) const ADVICE: &str = "Users of a release depend on this. Restore it, and add any replacement beside it; do not \
                                  edit the recording. See docs/compatibility.md.";
 
-/// Whether this run records a release. The variable has no `STAMPEDE_` prefix because nodes reject unknown ones.
+/// The release that this run records. The variable has no `STAMPEDE_` prefix because nodes reject unknown ones.
+pub(crate) fn recorded_release() -> Option<String> {
+    let version = std::env::var("RECORD_RELEASE").ok()?;
+    let is_version = version.split('.').map(|part| part.parse::<u32>().is_ok()).eq([true; 3]);
+    assert!(is_version, "RECORD_RELEASE must be the number of the release, such as 0.3.0");
+    Some(version)
+}
+
 pub(crate) fn is_recording() -> bool {
-    std::env::var_os("RECORD_RELEASE").is_some_and(|value| value == "1")
+    recorded_release().is_some()
 }
 
 /// The guard's folder in the crate under test.

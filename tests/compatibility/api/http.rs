@@ -1,28 +1,14 @@
 //! HTTP routes of the metrics and webhook ports: status codes, and the keys of the JSON answers.
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
-
-use serde_json::{Value, json};
+use serde_json::json;
 use sha2::{Digest as _, Sha512};
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
+use super::request;
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 
 const MIDTRANS_KEY: &str = "key-of-the-test";
-
-/// Returns the status code, and the body if it is JSON.
-fn post(address: &str, path: &str, token: &str, body: &str) -> (u16, Value) {
-    let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let headers = format!("Host: node\r\nConnection: close\r\nX-Callback-Token: {token}\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-    (head.split(' ').nth(1).unwrap().parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
-}
 
 fn probe(cluster: &Cluster, state: &str) -> Facts {
     let paths =
@@ -64,11 +50,12 @@ fn released_routes_answer_as_before() {
         ("midtrans", "wrong signature", "", &midtrans_notice(&order, "wrong")),
     ] {
         let path = format!("/v1/webhooks/{gateway}");
-        let (code, answer) = post(&cluster.webhook_address(1), &path, token, body);
+        let response = request(&cluster.webhook_address(1), "POST", &path, &format!("X-Callback-Token: {token}"), body);
+        let (code, answer) = (response.status, response.json);
         routes.insert(format!("POST {path} ({case}): {code} {}", answer["outcome"]));
         answer_keys.extend(json::keys(&format!("POST {path}"), &answer));
     }
     drop(cluster);
-    contract::check("http-routes.txt", &routes);
-    json::check_keys("http-keys.txt", &answer_keys);
+    contract::check("api/http-routes.txt", &routes);
+    json::check_keys("api/http-keys.txt", &answer_keys);
 }

@@ -65,7 +65,7 @@ fn describe_field(field: &FieldDescriptor) -> String {
 
 #[test]
 fn released_declarations_are_unchanged() {
-    contract::check("proto.txt", &declarations(&Path::new(env!("CARGO_MANIFEST_DIR")).join("proto")));
+    contract::check("api/proto.txt", &declarations(&Path::new(env!("CARGO_MANIFEST_DIR")).join("proto")));
 }
 
 #[test]

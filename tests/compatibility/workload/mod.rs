@@ -1,4 +1,7 @@
-//! Commands that create every kind of record and log entry. `json_output` and `fixtures` both run them.
+//! Commands that create every kind of record and log entry. `json_output` and the fixture both run them.
+
+pub(crate) mod level_one;
+pub(crate) mod secure;
 
 use serde_json::{Deserializer, Value};
 
@@ -10,11 +13,29 @@ use crate::support::json;
 pub(crate) struct Client {
     pub(crate) cluster: Cluster,
     pub(crate) keys: Facts,
+    /// A restored cluster opens a series only with a floor.
+    is_restored: bool,
 }
 
 impl Client {
     pub(crate) fn new(cluster: Cluster) -> Self {
-        Self { cluster, keys: Facts::new() }
+        Self { cluster, keys: Facts::new(), is_restored: false }
+    }
+
+    /// Returns the path of a file in the cluster's folder, as an argument.
+    pub(crate) fn file(&self, name: &str) -> String {
+        self.cluster.path(name).display().to_string()
+    }
+
+    /// Returns the arguments that configure a node, for the commands that work on its files.
+    pub(crate) fn node_arguments(&self, node: u64) -> String {
+        let command = self.cluster.command(node);
+        command.get_args().skip(1).map(|argument| argument.to_str().unwrap()).collect::<Vec<_>>().join(" ")
+    }
+
+    pub(crate) fn open_series(&self, code: &str, first_number: u64, terms: &str) -> String {
+        let floor = if self.is_restored { format!(" --floor {first_number}") } else { String::new() };
+        format!("series open {code} --first-number {first_number} {terms}{floor}")
     }
 
     pub(crate) fn run(&mut self, line: &str) -> Value {
@@ -28,7 +49,9 @@ impl Client {
             // It would wait forever for a missing event. This run has a deadline.
             self.cluster.spawn_command(&words).wait();
         }
-        let output = self.cluster.stampede(&[&words[..], &["-o", "json", "--timeout", "60s"]].concat());
+        let mut command = self.cluster.client();
+        command.env("STAMPEDE_CONTEXTS_FILE", self.cluster.path(secure::CONTEXTS));
+        let output = command.args(&words).args(["-o", "json", "--timeout", "60s"]).output().unwrap();
         let error = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(exit_code), "exit code of `stampede {line}`: {error}\n{ADVICE}");
 
@@ -76,7 +99,7 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     };
 
     let repeatable = vec![
-        format!("series open {series} --capacity 100 --first-number 1000"),
+        client.open_series(&series, 1000, "--capacity 100"),
         format!("settings set --version {round} --void-refund-percent 60 --void-window 30days"),
         place(&stamped, &series, 3),
         pay(&stamped, "wrong-amount", 1),
@@ -101,7 +124,7 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     client.run_expecting(1, &format!("order cancel {stamped}"));
     client.run(&place(&stamped, &series, 3));
 
-    client.run(&format!("series open {scarce} --capacity 1 --payment-window 1s"));
+    client.run(&client.open_series(&scarce, 0, "--capacity 1 --payment-window 1s"));
     client.run(&place(&expired, &scarce, 1));
     until("the unpaid order expires", || client.run(&format!("order get {expired}"))["state"] == "expired");
     client.run(&place(&last_in_stock, &scarce, 1));
@@ -131,10 +154,11 @@ fn join(client: &mut Client) {
     client.cluster.until_caught_up(node);
 }
 
-/// Commands that together read back every order, payment, refund, stamp and policy that [`trade`] left.
-pub(crate) fn reads(client: &mut Client) -> Vec<String> {
-    let mut lines = ["order list --account buyer", "payment list", "refund list", "settings get"].map(str::to_owned).to_vec();
-    for order in client.run("order list --account buyer").as_array().unwrap() {
+/// Commands that together read back every order, payment, refund, stamp and policy of an account.
+pub(crate) fn reads(client: &mut Client, account: &str) -> Vec<String> {
+    let (orders, balance) = (format!("order list --account {account}"), format!("stamp balance {account}"));
+    let mut lines = [&orders, &balance, "payment list", "refund list", "report", "settings get"].map(str::to_owned).to_vec();
+    for order in client.run(&orders).as_array().unwrap() {
         let line = format!("order get {}", order["order_id"].as_str().unwrap());
         let order = client.run(&line);
         lines.push(line);

@@ -6,41 +6,48 @@ use std::fs;
 use serde_json::{Value, json};
 use stampede::transport::peers::token;
 
-use crate::fixtures::{self, Answers, Fixture, SERIAL_KEY_BYTE};
+use super::fixture::{self, Answers, Fixture};
 use crate::harness::{Cluster, until};
 use crate::support::json::assert_same_values;
-use crate::workload::{Client, order_id};
+use crate::workload::{Client, level_one, order_id, secure};
 
 #[test]
 fn a_released_cluster_starts_whole_and_carries_on() {
-    for fixture in fixtures::all() {
+    for fixture in fixture::all() {
         let answers = &fixture.answers;
         let mut client = restore(&fixture);
         let members = member_list(&client.cluster, answers);
 
         // One node alone has no leader, so it cannot expire the unpaid order, however old that is by now.
+        // Nor can it check credentials.
+        let (settings, admin) = (client.cluster.settings.clone(), client.cluster.tls_dir.take());
+        client.cluster.settings.retain(|setting| !setting.starts_with("security."));
         start(&mut client.cluster, 1, &members);
         let line = format!("order get {} --stale", answers.unpaid_order["order_id"].as_str().unwrap());
         assert_same_values(&line, &answers.unpaid_order, &client.run(&line));
+        client.cluster.kill(1);
 
-        start(&mut client.cluster, 2, &members);
-        start(&mut client.cluster, 3, &members);
+        (client.cluster.settings, client.cluster.tls_dir) = (settings, admin);
+        client.cluster.nodes().into_iter().for_each(|node| start(&mut client.cluster, node, &members));
         client.run("health --wait");
         check_records(&mut client, answers);
+        if fixture.has_level_one() {
+            secure::check_access(&mut client, &[2, 3]);
+            level_one::check_drill_ledgers(&client.cluster, &[2, 3]);
+        }
         check_serial_numbers_continue(&mut client, answers);
         check_new_node_catches_up(&mut client, &members);
-        check_released_records_are_indexed(&mut client);
+        check_released_records_are_indexed(&mut client, &fixture);
         check_replicas(&mut client, &fixture);
     }
 }
 
 fn restore(fixture: &Fixture) -> Client {
-    let cluster = Cluster::new(3);
-    cluster.write_key(SERIAL_KEY_BYTE);
-    for node in cluster.nodes() {
-        fs::rename(fixture.folder.path().join(format!("data-{node}")), cluster.data_dir(node)).unwrap();
+    let client = fixture.configure(3);
+    for node in client.cluster.nodes() {
+        fs::rename(fixture.folder.path().join(format!("data-{node}")), client.cluster.data_dir(node)).unwrap();
     }
-    Client::new(cluster)
+    client
 }
 
 /// The stored membership names fixed ports, which others may hold. `dial` sends each call to the node's free port instead.
@@ -71,7 +78,7 @@ fn check_records(client: &mut Client, answers: &Answers) {
 
 fn check_serial_numbers_continue(client: &mut Client, answers: &Answers) {
     // The series has void stamps at its end, which must not be issued again either.
-    let series = &answers.series[0];
+    let series = answers.series.iter().find(|series| series["series"] == "AA2").unwrap();
     let next_number = ["first_number", "issued", "voided"].iter().map(|key| series[key].as_u64().unwrap()).sum::<u64>();
     let placed = client.run(&format!("order place --series {}", series["series"].as_str().unwrap()));
     assert_same_values("a new order", &json!({"state": "issued", "first_number": next_number}), &pay(client, &placed));
@@ -97,8 +104,8 @@ fn check_new_node_catches_up(client: &mut Client, members: &str) {
     until("the new node has the same digest as the others", || client.cluster.same_digest());
 }
 
-/// The indexes that the release lacked cover its records, also on the node that got them in a snapshot.
-fn check_released_records_are_indexed(client: &mut Client) {
+/// Today's indexes cover the released records, also on the node that got them in a snapshot.
+fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
     let (oldest, orders) = (order_id(1, 1), client.run("order list --account buyer --state issued"));
     let ids = orders.as_array().unwrap().iter().map(|order| order["order_id"].as_str().unwrap());
     let orders: Vec<_> = ids.map(|id| client.run(&format!("order get {id}"))).collect();
@@ -116,8 +123,10 @@ fn check_released_records_are_indexed(client: &mut Client) {
     }
 
     let stamp = |document: u64| format!("stamp apply --account buyer --sha256 {}", format!("{document:02x}").repeat(32));
-    let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
+    if !fixture.has_level_one() {
+        let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
+    }
     client.run("upgrade finalize");
     assert_same_values(
         "a released stamping",

@@ -1,0 +1,49 @@
+//! Network interfaces: gRPC, REST, webhooks and probes, and who may call them.
+
+mod access;
+mod http;
+mod openapi;
+mod proto;
+mod rest;
+
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
+use serde_json::Value;
+
+use crate::harness::{Cluster, WAIT_TIMEOUT};
+
+struct Response {
+    status: u16,
+    /// Without its parameters.
+    content_type: String,
+    /// Null if the body is something else.
+    json: Value,
+}
+
+/// Sends one HTTP/1.1 request, with one header of the caller's.
+fn request(address: &str, method: &str, path: &str, header: &str, body: &str) -> Response {
+    let mut stream = TcpStream::connect(address).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    let headers = format!("Host: node\r\nConnection: close\r\n{header}\r\nContent-Length: {}", body.len());
+    stream.write_all(format!("{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).unwrap();
+    let response = String::from_utf8_lossy(&response);
+    let (head, body) = response.split_once("\r\n\r\n").unwrap();
+    let content_type = head.lines().find_map(|line| line.strip_prefix("content-type: ")?.split(';').next());
+    Response {
+        status: head.split(' ').nth(1).unwrap().parse().unwrap(),
+        content_type: content_type.unwrap_or_default().to_owned(),
+        json: serde_json::from_str(body).unwrap_or_default(),
+    }
+}
+
+/// One node with the series `CPN`.
+fn one_node() -> Cluster {
+    let mut cluster = Cluster::with_settings(1, &["serials.public_url=https://stamps.example"]);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    cluster
+}
