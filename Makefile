@@ -100,7 +100,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages msrv advisories
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -128,10 +128,14 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs grpcurl curl chromium kubernetes drill-tools python-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+# Written by tests/support/skip.rs. The path is absolute, because each crate's tests run in its folder.
+SKIPPED := $(abspath $(CARGO_TARGET_DIR))/skipped-tests
+test: setup prometheus seaweedfs grpcurl curl chromium kubernetes drill-tools python-tools ## Run every test, and list those that were skipped (TEST=name, or TEST="--test cluster name")
 	@# Some tests run the other package's program, which cargo builds only for a test of that package.
 	$(CARGO) test $(ALL) --no-run --test tidy --test checker
-	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
+	@rm -f $(SKIPPED)
+	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as ok:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
+	SKIPPED_TESTS_FILE=$(SKIPPED) PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -160,6 +164,14 @@ verify-pages: $(PYTHON_INSTALLED) ## The part of verify that checks the web page
 	cd $(PAGES) && $(BIOME)/bin/biome check --error-on-warnings
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache tests/browser
 
+RUST_VERSION_MIN := $(shell sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
+msrv: setup ## Type-check everything with the minimum supported Rust version, which rustup installs
+	rustup toolchain install $(RUST_VERSION_MIN) --profile minimal --no-self-update
+	$(CARGO) +$(RUST_VERSION_MIN) check $(ALL) --all-targets --target-dir $(CARGO_TARGET_DIR)/msrv
+
+advisories: $(CARGO_DENY) ## Check the dependencies against the RustSec advisory database, which it downloads
+	$(CARGO_DENY) check advisories
+
 fix: setup ## Format, and apply what clippy can fix by itself
 	cargo fmt --all
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
@@ -183,7 +195,7 @@ kill-matrix: planted ## Find every planted bug three times, and write the table 
 simulated-bugs: setup ## Show that simulation finds every planted bug that it can meet
 	@for bug in $(SIMULATED_BUGS); do \
 	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --quiet --profile dev $(ALL),planted-bugs --test simulation \
-	    the_planted_bug_is_found_by_name || exit; \
+	    the_planted_bug_is_found_by_name -- --ignored || exit; \
 	done
 	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test --profile dev $(ALL),planted-bugs --test simulation \
 	  a_leader_whose_disk_stalls_steps_down || true; } | grep 'steps_down \.\.\. FAILED' && echo "as it must with planted bug 16"

@@ -23,10 +23,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Every change runs .ci/run. The slow suites run nightly, or when started by hand.
+        # Every change runs .ci/run. The rest runs nightly, or when started by hand.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make simulation", "make install-check"]') }}
+          && '[".ci/run"]' || '["make drills", "make simulation", "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"

@@ -89,6 +89,6 @@ def test_without_a_leader_the_cluster_is_live_and_the_ledger_is_stale(cluster: C
 def test_full_disks_are_not_shown_as_healthy(new_cluster: Callable[..., Cluster], tabs: Tabs) -> None:
     cluster = new_cluster(1, 'node.disk_floor = "1TiB"')
     if shutil.disk_usage(cluster.folder).free >= 2**40:
-        pytest.skip("this disk has more free space than the highest floor")
+        pytest.skip("a disk with less free space than the highest floor")
     page = tabs.open(cluster.init().url("admin", "/console/"))
     expect(page.get_by_text("Disks are nearly full")).to_be_visible()

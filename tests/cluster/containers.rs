@@ -13,6 +13,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 
 use crate::harness::until;
+use crate::support::skip;
 
 const NODES: [&str; 3] = ["node-1", "node-2", "node-3"];
 
@@ -182,8 +183,7 @@ fn assert_only_the_admin_has_access(all: &Containers, admin: &Path) {
 #[test]
 fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     let Some(compose) = compose() else {
-        eprintln!("skipped: this machine lacks a running Docker engine or Compose");
-        return;
+        return skip("a running Docker engine with Compose");
     };
     let mut all = Containers::start(compose);
     docker(&["exec", all.container("node-1"), "stampede", "init", "--wait", "--name", "rush", "--timeout", "90s"]);

@@ -9,3 +9,4 @@ mod cluster_config;
 mod generated;
 mod monitoring;
 mod release;
+mod skips;

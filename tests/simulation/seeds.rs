@@ -30,7 +30,7 @@ fn seed_count() -> u64 {
 }
 
 fn reproduction(seed: u64) -> String {
-    format!("STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --nocapture\"")
+    format!("STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --ignored --nocapture\"")
 }
 
 /// Lines of a failed run's trace that are printed.
@@ -106,10 +106,10 @@ fn found_by(bug: u8) -> Option<&'static [&'static str]> {
     })
 }
 
-/// `make simulated-bugs` runs it with each. Without a planted bug there is nothing to find.
 #[test]
+#[ignore = "`make simulated-bugs` runs it with each planted bug"]
 fn the_planted_bug_is_found_by_name() {
-    let Some(bug) = planted::chosen() else { return };
+    let bug = planted::chosen().expect("the build has planted bugs, and STAMPEDE_PLANTED_BUG selects one");
     let names = found_by(bug).expect("the bug is within the simulation's reach");
     let found: Vec<_> = run_all(0..SEEDS)
         .into_iter()
@@ -178,10 +178,10 @@ fn regression_seeds_hold() {
     }
 }
 
-/// The seed of `STAMPEDE_SIM_SEED`, if it is set.
 #[test]
+#[ignore = "replays the seed in STAMPEDE_SIM_SEED"]
 fn one_seed() {
-    let Ok(seed) = std::env::var("STAMPEDE_SIM_SEED") else { return };
+    let seed = std::env::var("STAMPEDE_SIM_SEED").expect("STAMPEDE_SIM_SEED is set");
     let report = run_seed(seed.parse().expect("STAMPEDE_SIM_SEED is a number"));
     println!("trace {} of {} lines", report.trace_digest.0, report.trace_digest.1);
     if let Some(path) = std::env::var_os("STAMPEDE_SIM_TRACE") {
@@ -197,7 +197,7 @@ fn same_seed_gives_the_same_trace_in_two_processes() {
     let here = run_seed(7).trace_digest;
     let binary = std::env::current_exe().expect("a test has a binary");
     let child = std::process::Command::new(binary)
-        .args(["--exact", "seeds::one_seed", "--nocapture"])
+        .args(["--exact", "seeds::one_seed", "--ignored", "--nocapture"])
         .env("STAMPEDE_SIM_SEED", "7")
         .output()
         .expect("a test can run itself");

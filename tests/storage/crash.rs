@@ -31,11 +31,11 @@ fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
     DataDir::open(dir, 1).unwrap().open_stores().unwrap()
 }
 
-/// The child process, which aborts at its crash point. Without the environment variables it does
-/// nothing.
+/// Aborts at the crash point that the environment names.
 #[tokio::test]
+#[ignore = "the child process of `crash_at`"]
 async fn child() {
-    let (Ok(point), Ok(dir)) = (std::env::var(VARIABLE), std::env::var(DIR_VARIABLE)) else { return };
+    let [point, dir] = [VARIABLE, DIR_VARIABLE].map(|name| std::env::var(name).expect("`crash_at` sets it"));
     let dir = PathBuf::from(dir);
     let (log, ledger) = open_stores(&dir);
     match point.split('.').next().unwrap() {
@@ -111,7 +111,7 @@ async fn prepare(dir: &Path, point: &str) {
 
 fn crash_at(point: &str, dir: &Path) -> Output {
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["crash::child", "--exact", "--nocapture"]).env(VARIABLE, point).env(DIR_VARIABLE, dir);
+    child.args(["crash::child", "--exact", "--ignored", "--nocapture"]).env(VARIABLE, point).env(DIR_VARIABLE, dir);
     child.output().unwrap()
 }
 

@@ -104,7 +104,8 @@ fn nothing_is_unfinished() {
         concat!("TO", "DO"),
         concat!("XX", "X"),
         concat!("dbg", "!("),
-        concat!("#[ign", "ore"),
+        // An ignored test gives its reason.
+        concat!("#[ign", "ore]"),
         concat!("allow(dead", "_code"),
     ];
     let mut violations = Vec::new();

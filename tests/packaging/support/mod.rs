@@ -1,6 +1,11 @@
 //! Helpers that run the program and the external tools that check its output.
 
+#[path = "../../support/skip.rs"]
+mod skip;
+
 use std::process::{Command, Output};
+
+pub(crate) use skip::skip;
 
 pub fn stampede(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).output().unwrap()
@@ -16,12 +21,7 @@ pub fn said(output: &Output) -> String {
 /// # Panics
 /// If the tool is missing and `CI=true`, where every test must run.
 pub fn output_of(program: &str, args: &[&str]) -> Option<Output> {
-    let output = Command::new(program).args(args).output();
-    if let Err(error) = &output {
-        assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, but this machine lacks {program}: {error}");
-        eprintln!("skipped: this machine lacks {program}: {error}");
-    }
-    output.ok()
+    Command::new(program).args(args).output().inspect_err(|error| skip(&format!("{program}: {error}"))).ok()
 }
 
 /// Whether an external tool is installed; see [`output_of`].

@@ -11,13 +11,18 @@ fn pytest(file: &str) {
         return skip("Chromium, or the Python packages of tests/requirements.txt");
     }
     let output = Command::new("python3")
-        .args(["-B", "-m", "pytest", "-p", "no:cacheprovider", file])
+        .args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "-rfEs", file])
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser"))
         .env("STAMPEDE_PROGRAM", env!("CARGO_BIN_EXE_stampede"))
         .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{report}{}", String::from_utf8_lossy(&output.stderr));
+    // For example `SKIPPED [1] test_failures.py:92: a smaller disk`.
+    for (_, reason) in report.lines().filter(|line| line.starts_with("SKIPPED")).filter_map(|line| line.split_once(": ")) {
+        skip(reason);
+    }
 }
 
 #[test]
