@@ -106,26 +106,26 @@ help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
 
 # make exits with 2 whenever a recipe fails; the last line of a drill gives the drill's own code.
-drill: build ## Send three real nodes a rush that fits this machine, kill their leaders, check the result (SCENARIO=file DRILL_ARGS="--seed 7" FAIL_ON=any)
+drill: build ## Load three local nodes, kill their leaders and check the result (SCENARIO=file DRILL_ARGS="--seed 7" FAIL_ON=any)
 	$(BIN)/stampede-chaos run $(SCENARIO) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-soak: build ## Half an hour of an ordinary day with a fault every thirty seconds (DRILL_ARGS="--seed 7")
+soak: build ## Run a 30-minute soak test: normal load, with a fault every 30 seconds (DRILL_ARGS="--seed 7")
 	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-drills: build drill-tools ## Run every scenario but the soak and casn2024-full with three seeds: under two hours on two cores (DRILL_ARGS="smoke --seeds 1")
+drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; under two hours on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 upgrade-drill: build $(RELEASED) ## Upgrade three nodes under load from the latest release, which it builds from the git history
 	@# The release does not record the folder of a shared RocksDB.
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-simulation: setup ## Run the seeded simulation optimised, with more seeds than `make test` (SEEDS=200)
+simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200)
 	SIMULATION_SEEDS=$(SEEDS) $(CARGO_DRILL) test $(ALL) --profile dev --test simulation
 
-check: setup ## Type-check everything, tests too: the fastest feedback
+check: setup ## Type-check all code, including the tests
 	CARGO_INCREMENTAL=1 $(CARGO) check $(ALL) --all-targets
 
-unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
+unit: setup ## Run the unit tests (TEST=consensus:: filters them by name)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
 # Written by tests/support/skip.rs. The path is absolute, because each crate's tests run in its folder.
@@ -137,13 +137,13 @@ test: setup prometheus seaweedfs grpcurl curl chromium kubernetes drill-tools py
 	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as ok:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
 	SKIPPED_TESTS_FILE=$(SKIPPED) PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
-demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
+demo: build ## Run a local three-node cluster until Ctrl-C, and print commands to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
 
-cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
+cargo: setup ## Run any cargo command with the cached RocksDB (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages ## Check format, lints, docs and licences; writes nothing to the tree
+verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages ## Check formatting, lints, docs and licences, without changing any file
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh
@@ -157,7 +157,7 @@ verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages ## Check format, li
 	$(CARGO) test $(ALL) --test tidy
 	$(CARGO_DENY) check bans licenses sources
 
-verify-pages: $(PYTHON_INSTALLED) ## The part of verify that checks the web pages and their tests
+verify-pages: $(PYTHON_INSTALLED) ## Type-check and lint the web pages and their tests (part of verify)
 	@.ci/prebuilt-tool typescript $(TYPESCRIPT_VERSION) $(TYPESCRIPT) node --version
 	@.ci/prebuilt-tool biome $(BIOME_VERSION) $(BIOME) biome --version
 	$(TYPESCRIPT)/bin/node $(TYPESCRIPT)/lib/node_modules/typescript/bin/tsc --project $(PAGES)
@@ -172,7 +172,7 @@ msrv: setup ## Type-check everything with the minimum supported Rust version, wh
 advisories: $(CARGO_DENY) ## Check the dependencies against the RustSec advisory database, which it downloads
 	$(CARGO_DENY) check advisories
 
-fix: setup ## Format, and apply what clippy can fix by itself
+fix: setup ## Format the code and apply clippy's automatic fixes
 	cargo fmt --all
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
 
@@ -180,19 +180,19 @@ fix: setup ## Format, and apply what clippy can fix by itself
 # folder of its own: nothing that is shipped comes from there.
 CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --target-dir $(CARGO_TARGET_DIR)/bench
 BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd))
-bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) ## Measure speed beside PostgreSQL and etcd, restarts and overload (BENCH="compare growth": these parts alone)
+bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) ## Benchmark throughput against PostgreSQL and etcd, restarts and overload (BENCH="compare growth" selects parts)
 	PATH="$(ETCD)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
 	$(if $(BENCH),,$(CARGO_BENCH) --bench judge)
 
-planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
+planted-bugs: planted ## Check that drills detect every planted bug, and report nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
 	$(CARGO) test --profile dev $(ALL),planted-bugs --no-run --test tidy
 	$(CARGO) test --profile dev $(ALL),planted-bugs --test drills live::planted
 
-kill-matrix: planted ## Find every planted bug three times, and write the table of it into docs/drills/validation.md
+kill-matrix: planted ## Detect every planted bug three times, and write the results into docs/drills/validation.md
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table docs/drills/validation.md
 
-simulated-bugs: setup ## Show that simulation finds every planted bug that it can meet
+simulated-bugs: setup ## Check that the simulation detects every planted bug in the layers that it runs
 	@for bug in $(SIMULATED_BUGS); do \
 	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --quiet --profile dev $(ALL),planted-bugs --test simulation \
 	    the_planted_bug_is_found_by_name -- --ignored || exit; \
@@ -206,7 +206,7 @@ planted: setup
 	ln -f $(BUILT)/stampede $(PLANTED)
 	$(MAKE) build
 
-mutants: $(CARGO_MUTANTS) ## Change the checks in every small way and see that tests notice; many hours for all (MUTANTS=chaos/src/checks/ledger/money.rs)
+mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker; a full run takes many hours (MUTANTS=chaos/src/checks/ledger/money.rs)
 	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --package stampede-chaos --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
 
 fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=statements)
@@ -222,26 +222,26 @@ fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=st
 	  echo "$$target: $$(grep '^Done' "$$folder/log")"; \
 	done
 
-report-check: ## Read, zoom and picture the drill's report in a headless Chromium, which must be there (CHROMIUM=program)
+report-check: ## Test the drill report in headless Chromium, which must be installed (CHROMIUM=program)
 	cargo test --locked --package stampede-chaos --test report_in_browser -- --nocapture
 
-build: setup ## Build stampede and stampede-chaos, and say where they are
+build: setup ## Build stampede and stampede-chaos, and print their folder
 	$(CARGO_DRILL) build $(ALL) --bins
 	@mkdir -p $(BIN) && ln -f $(BUILT)/stampede $(BUILT)/stampede-chaos $(BIN)/
 	@echo "The commands are in $(BIN): export PATH=$(BIN):\$$PATH"
 
 RELEASE := $(CARGO_TARGET_DIR)/release
 PROGRAM := $(CARGO_TARGET_DIR)/stampede
-release: libclang $(ROCKSDB_COMPILED) ## Build both programs for production: release profile, no drill controls, RocksDB linked in
+release: libclang $(ROCKSDB_COMPILED) ## Build both programs for production: release profile, no drill controls, static RocksDB
 	$(CARGO_RELEASE) build --locked --release --workspace --bins
 	@if ldd $(RELEASE)/stampede 2>/dev/null | grep -F -e rocksdb -e $(CACHE); then echo "A release must not need these libraries." >&2; exit 1; fi
 	ln -f $(RELEASE)/stampede $(RELEASE)/stampede-chaos $(CARGO_TARGET_DIR)/
 	@echo "The programs are $(PROGRAM) and $(PROGRAM)-chaos"
 
-image: release ## Put stampede into a container image, with a Docker engine and without a registry (IMAGE=name:tag)
+image: release ## Build the container image of stampede; needs Docker but no registry (IMAGE=name:tag)
 	cluster-config/containers/image.sh $(IMAGE) $(PROGRAM)
 
-drill-image: kubectl release ## Put stampede-chaos and kubectl into an image for the Helm chart's drill (DRILL_IMAGE=name:tag KUBECTL=program)
+drill-image: kubectl release ## Build the image of the Helm chart's drill, with stampede-chaos and kubectl (DRILL_IMAGE=name:tag KUBECTL=program)
 	@[ -x "$(KUBECTL)" ] || { echo "There is no kubectl at $(KUBECTL): pass the path of one in KUBECTL." >&2; exit 1; }
 	cluster-config/containers/image.sh $(DRILL_IMAGE) $(PROGRAM)-chaos cluster-config/containers/drill.Dockerfile $(KUBECTL)
 
@@ -249,7 +249,7 @@ dist: release ## Pack both programs with completions, man pages, licences and ch
 	.ci/dist $(RELEASE) $(CARGO_TARGET_DIR)/dist
 
 INSTALLED := $(CARGO_TARGET_DIR)/installed
-install-check: setup release ## Run the demo and a drill with the archive of `make dist`, then with `cargo install` of the last commit
+install-check: setup release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill
 	PROGRAMS_TO_PACK=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
 	cd / && $(CARGO_RELEASE) install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
 	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
