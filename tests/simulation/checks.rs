@@ -30,7 +30,7 @@ struct Applied {
 struct State {
     applied: BTreeMap<u64, Applied>,
     leaders: BTreeMap<u64, u64>,
-    /// Last status, by node and incarnation.
+    /// The latest status of each node incarnation.
     previous: BTreeMap<(u64, u64), NodeStatus>,
     /// Snapshot index by node, across restarts: it is durable when reported, so it never goes back.
     snapshots: BTreeMap<u64, u64>,
@@ -39,7 +39,7 @@ struct State {
     applies: u64,
 }
 
-/// Cheap to clone: clones share what was seen.
+/// Cheap to clone: clones share the observations.
 #[derive(Clone)]
 pub struct Checks {
     world: World,
@@ -59,7 +59,7 @@ impl Checks {
         self.state.lock().expect("the lock is not poisoned")
     }
 
-    /// A replica has applied `entry`, and its ledger's digest is `digest` after it.
+    /// Records that a replica applied `entry`, after which its ledger had `digest`.
     pub fn applied(&self, node_id: u64, entry: &CommittedEntry, digest: StateDigest) {
         let seen = Applied {
             term: entry.position.term,
@@ -92,7 +92,7 @@ impl Checks {
         let is_corrected =
             |name: &_| edits.iter().any(|edit| matches!(&edit.after, Change::Correction(it) if it.payment == *name));
         for edit in edits {
-            let judged = match (&edit.before, &edit.after) {
+            let checked = match (&edit.before, &edit.after) {
                 (Some(Change::Payment(before)), _) if is_corrected(&before.name) => Ok(()),
                 (Some(Change::Refund(before)), _) if is_corrected(&before.payment) => Ok(()),
                 (Some(Change::Payment(before)), Change::PaymentRemoved(_)) => {
@@ -116,7 +116,7 @@ impl Checks {
                 }
                 _ => Ok(()),
             };
-            if let Err(violation) = judged {
+            if let Err(violation) = checked {
                 self.world.violate("LedgerInvariant", format!("n{node_id}: {violation}"));
             }
         }
@@ -182,7 +182,7 @@ impl Checks {
         if let Some(before) = state.previous.insert((node_id, life), status.clone()) {
             found.extend(went_back(&before, status));
         }
-        // Before it has read its disk, a node says term 0.
+        // A node reports term 0 until it has read its disk.
         if status.term > 0 {
             let earlier = state.votes.insert(node_id, (status.term, status.voted_for));
             found.extend(earlier.and_then(|earlier| vote_went_back(earlier, status)));
@@ -274,7 +274,7 @@ mod tests {
         // A violation is traced at its virtual time.
         SimRuntime::with_seed(0).block_on(async {
             checks.status(0, first);
-            // In its next life.
+            // The same node after a restart.
             checks.status(1, next);
         });
         world.violations().into_iter().map(|violation| violation.name).collect()

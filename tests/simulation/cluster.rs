@@ -28,18 +28,18 @@ pub const NODES: [u64; 3] = [1, 2, 3];
 /// A spare node that can join later. Its id is the first that the log assigns.
 pub const SPARE: u64 = 4;
 
-/// The product's defaults; leases and timeouts are what the faults must get past.
+/// The product's default timing, so that the faults meet its real leases and timeouts.
 const HEARTBEAT: Duration = Duration::from_millis(30);
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(150);
-/// Between two samples of every node's status.
+/// Interval between samples of every node's status.
 const SAMPLE_EVERY: Duration = Duration::from_millis(10);
 
 struct Machine {
     log: SimLog,
     ledger: SimLedger,
     power: Power,
-    /// Added to the one virtual clock, milliseconds.
+    /// Offset from the shared virtual clock, in milliseconds.
     clock_offset_ms: Arc<AtomicI64>,
     /// Free space is below the floor. Kept here so that it survives a restart of the node.
     disk_low: bool,
@@ -84,12 +84,12 @@ impl Cluster {
         self.members.lock().expect("the lock is not poisoned").iter().copied().collect()
     }
 
-    /// A node was admitted: it may be switched on.
+    /// Allows an admitted node to start.
     pub fn join(&self, node_id: u64) {
         self.members.lock().expect("the lock is not poisoned").insert(node_id);
     }
 
-    /// A node was removed, and knows it: it goes, and never comes back.
+    /// Stops a removed node permanently.
     pub fn retire(&self, node_id: u64) {
         self.members.lock().expect("the lock is not poisoned").remove(&node_id);
         self.crash(node_id);
@@ -113,7 +113,7 @@ impl Cluster {
         }
     }
 
-    /// Switches a node on. It runs when this returns.
+    /// Starts a node, which is running when this returns.
     pub async fn start(&self, node_id: u64) {
         let (log, ledger, clock_offset_ms) = {
             let is_member = self.members().contains(&node_id);
@@ -155,7 +155,7 @@ impl Cluster {
         }
     }
 
-    /// Starts all nodes and makes a cluster of them.
+    /// Starts all nodes and initialises the cluster.
     pub async fn initialize(&self) {
         for node_id in NODES {
             self.start(node_id).await;
@@ -170,7 +170,8 @@ impl Cluster {
         if let Err(error) = node.initialize(members.to_vec()).await {
             self.world.violate("StartFailed", format!("initialize: {error}"));
         }
-        // As `init` does. It races with the faults, which may leave the cluster at level 0.
+        // Raises the level as `init` does. This races with the faults, which may leave the cluster
+        // at level 0.
         let world = self.world.clone();
         SimRuntime::spawn(async move {
             let raised = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await;
@@ -204,7 +205,7 @@ impl Cluster {
         }
     }
 
-    /// A running node and its incarnation number.
+    /// Returns the node and its incarnation number, if it is running.
     pub fn node(&self, node_id: u64) -> Option<(SimNode, u64)> {
         match &self.lock().get(&node_id)?.power {
             Power::On { node, life } => Some((node.clone(), *life)),
@@ -229,7 +230,7 @@ impl Cluster {
         self.lock()[&node_id].log.clone()
     }
 
-    /// The node that leads in the highest term, as far as any says so.
+    /// Returns the node that claims leadership in the highest term, if any does.
     pub fn leader(&self) -> Option<u64> {
         let leading = self.statuses().into_iter().filter(NodeStatus::leads);
         leading.max_by_key(|status| status.term).map(|status| status.node_id)
@@ -239,7 +240,7 @@ impl Cluster {
         self.running().into_iter().map(|(_, node, _)| node.status()).collect()
     }
 
-    /// From now on the node's clock is this far ahead (or, negative, behind).
+    /// Sets the offset of the node's clock. A negative offset puts it behind.
     pub fn set_clock(&self, node_id: u64, offset_ms: i64) {
         trace!(self.world, "n{node_id} clock {offset_ms:+} ms");
         self.lock()[&node_id].clock_offset_ms.store(offset_ms, Ordering::Relaxed);

@@ -13,7 +13,7 @@ use crate::world::sleep;
 
 /// About 50 entries, which [`write`] appends in a second.
 const LIMIT: u64 = 2_000;
-/// Both limits, and what is written between two checks.
+/// Both size limits, plus the bytes that are written between two checks.
 const LOG_BYTES_MAX: u64 = 2 * LIMIT + LIMIT / 4;
 
 fn only_bytes(limit: u64, catch_up_bytes: u64) -> impl FnOnce(&mut Swarm) {
@@ -38,7 +38,8 @@ fn installs(cluster: &Cluster) -> u64 {
     cluster.world.counts().get("snapshots installed").copied().unwrap_or(0)
 }
 
-/// Starts a follower that needs a snapshot, which takes four seconds. Returns the leader and it.
+/// Starts a follower that needs a snapshot, which takes four seconds to send. Returns the leader
+/// and that follower.
 async fn begin_slow_catch_up(cluster: &Cluster, workload: &Workload) -> (u64, u64) {
     let (leader, _) = leader_and_term(cluster);
     let follower = others(leader)[0];

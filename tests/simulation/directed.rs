@@ -29,8 +29,8 @@ const ISOLATED_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(limits::IS
 const ONE_WAY_ISOLATED_WITHIN: Duration = ISOLATED_WITHIN.saturating_add(ELECTION_TIMEOUT_MAX);
 /// Longer than a lease and an election.
 pub const A_WHILE: Duration = Duration::from_secs(1);
-/// Between calls in a loop. Without it a virtual second holds hundreds of calls, which cost real
-/// time.
+/// Pause between calls in a loop. Without it, a virtual second holds hundreds of calls, which cost
+/// real time.
 const CALL_PAUSE: Duration = Duration::from_millis(10);
 
 /// Runs `script` on a fault-free cluster once it serves requests.
@@ -98,7 +98,7 @@ fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
     }
 }
 
-/// The leader and its term, before and after one follower is partitioned for a while.
+/// Returns the leader and its term, before and after one follower is partitioned for a while.
 fn leader_around_a_partition(without: Option<Safeguard>) -> [(u64, u64); 2] {
     run_scenario(
         1,
@@ -323,7 +323,7 @@ fn consecutive_short_silences_count_as_one_partition() {
     assert_eq!([is_cut_off(ELECTION_TIMEOUT_MAX), is_cut_off(A_WHILE)], [true, false]);
 }
 
-/// How long a read and a write with long deadlines wait at a node that was just partitioned.
+/// Measures how long a read and a write with long deadlines wait at a newly partitioned node.
 async fn time_until_rejected(cluster: &Cluster, node_id: u64) -> Duration {
     const LONG_DEADLINE: Duration = Duration::from_secs(30);
     let (node, _) = cluster.node(node_id).expect("it runs");
@@ -366,7 +366,7 @@ fn one_way_partitioned_node_rejects_requests_until_healed() {
 fn follower_of_a_leader_without_quorum_rejects_requests() {
     let nothing = |_: &mut Swarm| ();
     run_scenario(1, nothing, |cluster, workload| async move {
-        // Two of four hear each other.
+        // Only two of the four nodes can reach each other.
         crate::members::add(&cluster).await;
         let (leader, _) = leader_and_term(&cluster);
         let [follower, away] = others(leader)[..] else { unreachable!("three nodes and a spare one") };
@@ -393,7 +393,7 @@ fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
         let (node, _) = cluster.node(behind).expect("it runs");
         let begun = elapsed();
         let cut = async {
-            // By then the read has its read index.
+            // The read has obtained its read index by then.
             sleep(ELECTION_TIMEOUT_MAX).await;
             cluster.cut(&from(behind).union(&towards(behind)).copied().collect(), Cut::BlackHole);
         };

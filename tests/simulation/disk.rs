@@ -19,20 +19,20 @@ use stampede::storage::{LogPosition, LogRecord, LogState, LogStore, LogWrite, St
 use crate::swarm::DiskFaults;
 use crate::world::{RngStream, World, sleep, trace};
 
-/// Writes that one sync may cover; more waits for the next.
+/// Maximum writes in one sync. Further writes wait for the next sync.
 const WRITES_PER_SYNC_MAX: usize = 64;
 
-/// How long a read takes, microseconds: long enough for a truncation or a purge to come in between.
+/// Duration of a read, in microseconds: long enough to overlap a truncation or a purge.
 const READ: (u64, u64) = (20, 2_000);
 
-/// Synced records that a disk that lies may forget in a crash.
+/// Maximum synced records that a lying disk loses in a crash.
 const FORGOTTEN_RECORDS_MAX: usize = 20;
 
 /// The durable state of the disk.
 #[derive(Debug, Clone, Default)]
 struct Durable {
     vote: Option<Vote>,
-    /// The previous vote, for a disk that lies and for planted bug 6.
+    /// The previous vote, for a lying disk and for planted bug 6.
     vote_before: Option<Vote>,
     committed: Option<LogPosition>,
     purged: Option<LogPosition>,
@@ -81,10 +81,10 @@ fn position_of(record: &LogRecord) -> Option<LogPosition> {
 
 struct Disk {
     durable: Durable,
-    /// Written, not synced, oldest first.
+    /// Writes that are not synced yet, oldest first.
     queued: VecDeque<(LogWrite, WriteCallback)>,
     is_syncing: bool,
-    /// The one incarnation whose handle works.
+    /// The current incarnation. Handles of earlier ones are inert.
     incarnation: u64,
 }
 
@@ -99,7 +99,7 @@ pub struct SimLog {
 }
 
 impl SimLog {
-    /// An empty disk, and the first incarnation's handle on it.
+    /// Creates an empty disk, and returns the first incarnation's handle to it.
     pub fn new(world: World, node_id: u64, faults: DiskFaults) -> Self {
         let disk = Disk { durable: Durable::default(), queued: VecDeque::new(), is_syncing: false, incarnation: 0 };
         Self { world, node_id, incarnation: 0, faults: Arc::new(Mutex::new(faults)), disk: Arc::new(Mutex::new(disk)) }
@@ -113,12 +113,12 @@ impl SimLog {
         self.faults.lock().expect("the lock is not poisoned").clone()
     }
 
-    /// From now on the disk behaves like this.
+    /// Replaces the disk's fault settings.
     pub fn set_faults(&self, faults: DiskFaults) {
         *self.faults.lock().expect("the lock is not poisoned") = faults;
     }
 
-    /// The power goes. Every handle so far is dead; the one returned is the next incarnation's.
+    /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's.
     pub fn crash(&self) -> Self {
         let survives = self.world.chance(RngStream::Disk, self.faults().torn_chance);
         let incarnation;
@@ -148,7 +148,7 @@ impl SimLog {
         if Bug::SkipVoteFsync.is_active() {
             disk.durable.vote = disk.durable.vote_before;
         }
-        // Skipping the sync has the same effect as a disk that lies.
+        // Skipping the sync has the same effect as a lying disk.
         if self.faults().lies || Bug::SkipLogFsync.is_active() {
             let forgotten = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
             disk.durable.forget(forgotten);
@@ -167,7 +167,7 @@ impl SimLog {
         }
     }
 
-    /// Entries that would survive a crash now, for the checks: by index, encoded.
+    /// Returns the encoded entries that would survive a crash now, by index.
     pub fn durable_records(&self) -> Vec<LogRecord> {
         self.lock().durable.records.values().cloned().collect()
     }
@@ -176,7 +176,7 @@ impl SimLog {
         disk.incarnation != self.incarnation
     }
 
-    /// Syncs what is queued, group by group, until nothing is.
+    /// Syncs the queued writes in groups until the queue is empty.
     async fn sync_queued(self) {
         loop {
             let faults = self.faults();

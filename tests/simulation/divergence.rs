@@ -16,7 +16,7 @@ use crate::world::{elapsed, sleep};
 /// Time for one round of digest comparison to start and finish.
 const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::DIGEST_TIMEOUT);
 
-/// A command through the log, and a read.
+/// Submits a command and makes a read.
 async fn ask(cluster: &Cluster, node_id: u64) -> (Result<(), SubmitError>, Result<(), ReadError>) {
     let (node, _) = cluster.node(node_id).expect("it runs");
     let written = node.submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE).await;
@@ -30,8 +30,8 @@ pub async fn serves(cluster: &Cluster, node_id: u64) -> bool {
 
 async fn is_out_of_service(cluster: &Cluster, node_id: u64) -> bool {
     const DIFFERS: RetryReason = RetryReason::LedgerDiffers;
-    let told = ask(cluster, node_id).await;
-    matches!(told, (Err(SubmitError::Retry { reason: DIFFERS, .. }), Err(ReadError::Retry { reason: DIFFERS, .. })))
+    let results = ask(cluster, node_id).await;
+    matches!(results, (Err(SubmitError::Retry { reason: DIFFERS, .. }), Err(ReadError::Retry { reason: DIFFERS, .. })))
 }
 
 /// For each running node: the members that it reports as diverged, and whether it reports that no

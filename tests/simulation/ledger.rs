@@ -22,15 +22,15 @@ use crate::checks::Checks;
 use crate::swarm::DiskFaults;
 use crate::world::{RngStream, World, sleep, trace};
 
-/// As many as consensus can ask for between two samples.
+/// Enough for all that consensus can request between two samples.
 const RECENT_DIGESTS_MAX: usize = 256;
 
-/// A ledger at one moment. Shared: a later apply makes its own copy.
+/// One version of the ledger. It is shared, and copied on write.
 #[derive(Debug, Clone, Default)]
 pub struct SimSnapshot {
     meta: LedgerMeta,
     records: Arc<MemoryLedger>,
-    /// The audit records, from the first on.
+    /// The whole audit trail.
     audit: Arc<Vec<Arc<[u8]>>>,
 }
 
@@ -45,7 +45,7 @@ struct State {
     now: SimSnapshot,
     /// The state that survives any crash.
     flushed: SimSnapshot,
-    /// Applies since then, oldest first.
+    /// Applies after the durable state, oldest first.
     unflushed: Vec<Applied>,
     snapshot: Option<SimSnapshot>,
     recent: VecDeque<(u64, StateDigest)>,
@@ -53,7 +53,7 @@ struct State {
     is_changed: bool,
     /// The highest level of the installed program.
     supported: FeatureLevel,
-    /// Durable at once.
+    /// The pledged level, which is durable immediately.
     pledged: FeatureLevel,
 }
 
@@ -98,7 +98,7 @@ fn compute_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
 }
 
 impl SimLedger {
-    /// An empty ledger, and the first incarnation's handle on it.
+    /// Creates an empty ledger, and returns the first incarnation's handle to it.
     pub fn new(world: World, checks: Checks, node_id: u64, faults: DiskFaults, supported: FeatureLevel) -> Self {
         let state = State {
             incarnation: 0,
@@ -119,7 +119,7 @@ impl SimLedger {
         self.state.lock().expect("the lock is not poisoned")
     }
 
-    /// The state, if this handle's node is not dead.
+    /// Returns the state, unless this handle's incarnation has crashed.
     fn alive(&self, operation: &'static str) -> Result<MutexGuard<'_, State>, StorageError> {
         let state = self.lock();
         if state.incarnation == self.incarnation { Ok(state) } else { Err(dead(operation)) }
@@ -133,7 +133,7 @@ impl SimLedger {
         *self.faults.lock().expect("the lock is not poisoned") = faults;
     }
 
-    /// The power goes. Every handle so far is dead; the one returned is the next incarnation's.
+    /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's.
     pub fn crash(&self) -> Self {
         let mut state = self.lock();
         let unflushed = std::mem::take(&mut state.unflushed);
@@ -212,7 +212,7 @@ impl SimLedger {
         }
     }
 
-    /// Every record, for the checks.
+    /// Returns every record, for the checks.
     pub fn contents(&self) -> MemoryLedger {
         MemoryLedger::clone(&self.lock().now.records)
     }
@@ -326,7 +326,8 @@ impl LedgerStore for SimLedger {
     }
 
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, SimSnapshot), StorageError>> + Send {
-        // Before anything is awaited: as of the moment of the call.
+        // Capture the state before the first await, so that it is the state at the time of the
+        // call.
         let captured = self.alive("building a snapshot").map(|state| state.now.clone());
         let store = self.clone();
         async move {
@@ -372,7 +373,7 @@ impl LedgerStore for SimLedger {
     }
 }
 
-/// A state of the ledger, in memory: it can always be read.
+/// An in-memory view of the ledger, whose reads never fail.
 #[derive(Debug, Clone)]
 pub struct SimView(SimSnapshot);
 
@@ -466,7 +467,7 @@ impl LedgerView for SimView {
     }
 }
 
-/// Twins of the bugs that are planted in the RocksDB ledger.
+/// Simulated equivalents of the bugs that are planted in the RocksDB ledger.
 mod twins {
     use std::sync::Arc;
 
@@ -476,7 +477,7 @@ mod twins {
 
     use super::SimSnapshot;
 
-    /// Bug 14: a snapshot that is built is not on the disk yet, and the log is purged up to it.
+    /// Bug 14: the log is purged up to a snapshot that is not durable yet.
     pub(super) fn snapshots_are_durable() -> bool {
         !Bug::PurgeBeforeSnapshotDurable.is_active()
     }

@@ -18,8 +18,8 @@ use crate::world::sleep;
 const OLD: FeatureLevel = FeatureLevel::BASE;
 const NEW: FeatureLevel = FeatureLevel::LATEST;
 
-/// Delays that cover a whole finalize on a calm network, which takes about five milliseconds.
-fn moments() -> impl Iterator<Item = (u64, Duration)> {
+/// Seeds with delays that span a whole finalize, which takes about 5 ms without network faults.
+fn seeds_and_delays() -> impl Iterator<Item = (u64, Duration)> {
     (0..16).map(|seed| (seed, Duration::from_micros(400 * seed)))
 }
 
@@ -70,7 +70,7 @@ fn new_cluster_starts_at_the_newest_level() {
 #[test]
 fn rollback_during_finalize_either_is_refused_or_prevents_it() {
     let mut outcomes = BTreeSet::new();
-    for (seed, delay) in moments() {
+    for (seed, delay) in seeds_and_delays() {
         outcomes.insert(run_scenario(seed, old_programs, |cluster, _workload| async move {
             let leader = upgrade_all(&cluster).await;
             let follower = others(leader.status().node_id)[0];
@@ -101,7 +101,7 @@ fn rollback_during_finalize_either_is_refused_or_prevents_it() {
 
 #[test]
 fn power_cut_during_finalize_is_completed_by_a_second_run() {
-    for (seed, delay) in moments() {
+    for (seed, delay) in seeds_and_delays() {
         run_scenario(seed, old_programs, |cluster, _workload| async move {
             let leader = upgrade_all(&cluster).await;
             let cut_power = async {
@@ -133,7 +133,7 @@ async fn upgrade_remaining(cluster: &Cluster) {
 #[test]
 fn old_node_never_joins_across_a_finalize() {
     let mut outcomes = BTreeSet::new();
-    for (seed, delay) in moments() {
+    for (seed, delay) in seeds_and_delays() {
         outcomes.insert(run_scenario(seed, old_programs, |cluster, _workload| async move {
             let leader = upgrade_all(&cluster).await;
             assert!(issue_token(&cluster).await);

@@ -10,9 +10,9 @@
 //! STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed -- --ignored --nocapture"
 //! ```
 
-// A failed unwrap is a failed test.
+// A failed unwrap is a failed test. A test binary exports nothing, so `pub` only marks each
+// module's interface.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
-// A test binary exports nothing; `pub` marks each module's interface.
 
 mod checks;
 mod cluster;

@@ -26,7 +26,7 @@ const SECRET: &[u8] = b"secret of the simulation";
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// Pause between two attempts, in microseconds.
 const PAUSE: (u64, u64) = (5_000, 60_000);
-/// Before the operator begins, microseconds: at any time under the faults.
+/// Delay before the operator starts, in microseconds. It spans the fault phase.
 const BEGINS: (u64, u64) = (0, 4_000_000);
 
 /// Starts the replacement that the swarm drew, if any. The flag is set once it is done.
@@ -85,7 +85,7 @@ pub async fn joins(cluster: &Cluster) -> bool {
     true
 }
 
-/// Puts [`SPARE`] in the place of `old`.
+/// Replaces `old` with [`SPARE`].
 pub async fn replace(cluster: &Cluster, old: u64) {
     if !joins(cluster).await {
         return;
@@ -97,7 +97,7 @@ pub async fn replace(cluster: &Cluster, old: u64) {
     cluster.retire(old);
 }
 
-/// Makes [`SPARE`] one voter more.
+/// Promotes [`SPARE`] to an additional voter.
 pub async fn add(cluster: &Cluster) {
     if joins(cluster).await {
         at_leader(cluster, |node| swap(node, MemberChange::Promote { node_id: SPARE })).await;
@@ -144,8 +144,8 @@ fn second_concurrent_change_is_rejected_as_in_progress() {
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
             let remove = |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
-            let told = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
-            assert!(matches!(told[..], [Ok(_), Err(MemberError::InProgress(_))]), "{told:?}");
+            let results = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
+            assert!(matches!(results[..], [Ok(_), Err(MemberError::InProgress(_))]), "{results:?}");
             assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
         },
     );

@@ -32,15 +32,15 @@ use crate::world::{RngStream, World, sleep, sleep_until, trace};
 /// Maximum messages in flight in one direction of an append stream.
 const STREAM_IN_FLIGHT_MAX: usize = 64;
 
-/// A connection that carries nothing for so long is given up, whatever its calls' deadlines are.
+/// A connection that is silent for this long is closed, regardless of its calls' deadlines.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// How often a blocked message checks whether its link has healed.
 const JAM_CHECK: Duration = Duration::from_millis(5);
 
-/// From one node to another.
+/// A directed link: sender and receiver.
 pub type Direction = (u64, u64);
 
-/// What becomes of messages on a link that is cut.
+/// The effect of a cut link on its messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
     /// The sender gets an error at once.
@@ -52,10 +52,10 @@ pub enum Cut {
 struct State {
     cuts: BTreeMap<Direction, Cut>,
     nodes: BTreeMap<u64, Arc<SimNode>>,
-    /// Counts a node's deaths: what was sent to an earlier life is lost.
+    /// The node's crash count. Messages to an earlier incarnation are lost.
     lives: BTreeMap<u64, u64>,
     faults: NetworkFaults,
-    /// How long the files of a snapshot take to arrive.
+    /// Transfer time of a snapshot's files.
     snapshot_time: Option<Duration>,
 }
 
@@ -89,7 +89,7 @@ impl Network {
         self.lock().nodes.insert(node_id, node);
     }
 
-    /// The node is dead to all others from now on.
+    /// Disconnects the node from all others.
     pub fn detach(&self, node_id: u64) -> Option<Arc<SimNode>> {
         let mut state = self.lock();
         *state.lives.entry(node_id).or_default() += 1;
@@ -108,7 +108,7 @@ impl Network {
         self.lock().cuts.clear();
     }
 
-    /// How often the node has died.
+    /// Returns the node's crash count.
     pub fn life(&self, node_id: u64) -> u64 {
         self.lock().lives.get(&node_id).copied().unwrap_or_default()
     }
@@ -121,7 +121,7 @@ impl Network {
         self.lock().nodes.get(&node_id).cloned()
     }
 
-    /// How long the next message takes, or that it is lost.
+    /// Draws the delay of the next message, or `None` if it is lost.
     fn draw_delay(&self) -> Option<Duration> {
         let faults = self.lock().faults.clone();
         if self.world.chance(RngStream::Network, faults.drop_chance) {
@@ -136,7 +136,7 @@ impl Network {
     }
 }
 
-/// The network as one life of one node sees it.
+/// The network as seen by one incarnation of a node.
 #[derive(Clone)]
 pub struct SimPeers {
     network: Network,
@@ -178,13 +178,13 @@ fn to_link_error(error: PeerError) -> LinkError {
     }
 }
 
-/// As it comes out at the other end of the wire.
+/// Encodes and decodes a message, as the wire would.
 fn over_the_wire<M: Message + Default>(message: &M) -> M {
     M::decode(message.encode_to_vec().as_slice()).expect("what was just encoded decodes")
 }
 
 impl SimLink {
-    /// The peer and its present life; an error where no connection can be had.
+    /// Returns the peer and its incarnation, or an error if it cannot be reached.
     fn connect(&self) -> Result<(Arc<SimNode>, u64), LinkError> {
         if self.network.life(self.from) != self.from_life {
             return Err(LinkError::Unreachable("the sender is dead".into()));
@@ -196,17 +196,17 @@ impl SimLink {
         Ok((node, self.network.life(self.to)))
     }
 
-    /// Neither end has died since.
+    /// Whether both ends are still in these incarnations.
     fn lives(&self, to_life: u64) -> bool {
         self.network.life(self.from) == self.from_life && self.network.life(self.to) == to_life
     }
 
-    /// A message in `direction` arrives, between these lives and over a link that stands now.
+    /// Whether a message in `direction` arrives: both incarnations run, and the link is not cut.
     fn arrives(&self, direction: Direction, to_life: u64) -> bool {
         self.lives(to_life) && self.network.cut_of(direction).is_none()
     }
 
-    /// One request, one answer.
+    /// Makes a unary call.
     async fn call<Q, A, F>(
         &self,
         name: &'static str,
@@ -237,8 +237,8 @@ impl SimLink {
         SimRuntime::spawn(async move {
             match delivered.await {
                 Some(result) => drop(answer.send(result)),
-                // The sender of a lost message knows nothing until its own deadline, or until the
-                // connection is given up.
+                // The sender notices a lost message only at its deadline, or when the connection
+                // times out.
                 None => sleep(within.min(KEEP_ALIVE)).await,
             }
         });
@@ -277,7 +277,7 @@ impl SimLink {
         }
     }
 
-    /// Sends the answers of a stream back, until either side is gone.
+    /// Sends a stream's responses until either end stops.
     async fn send_answers(
         self,
         mut answers: BoxStream<'static, Result<AppendResponse, PeerError>>,
@@ -298,8 +298,8 @@ impl SimLink {
         }
     }
 
-    /// The messages of a stream's one direction as they arrive. A refusing link or a death ends it;
-    /// a black hole holds it up until the link is healed.
+    /// Delivers one direction of a stream. A refusing link or a crash ends it; a black hole delays
+    /// it until the link heals.
     fn arrivals<M: Send + 'static>(
         self,
         direction: Direction,
@@ -318,13 +318,13 @@ impl SimLink {
     }
 }
 
-/// When a message arrives, and the message.
+/// A message with its arrival time.
 type InTransit<M> = (SimInstant, M);
-/// When each request that has no answer yet was sent.
+/// Send times of the requests that await a response.
 type Unanswered = Arc<Mutex<VecDeque<SimInstant>>>;
 
-/// The answers as the caller gets them: an error ends them when an answer is late or the connection
-/// breaks while one is due.
+/// Returns the response stream. It ends with an error if a response is late, or if the connection
+/// breaks while one is outstanding.
 fn answers_in_time(
     arriving: BoxStream<'static, Result<AppendResponse, LinkError>>,
     unanswered: Unanswered,
@@ -344,7 +344,7 @@ fn answers_in_time(
                 Ok(None) if unanswered.lock().expect("one thread").is_empty() => return None,
                 Ok(None) => return Some((Err(no_answer("the stream broke")), None)),
                 Err(_) if oldest.is_some() => return Some((Err(no_answer("an answer is late")), None)),
-                // Nothing was due when the wait began.
+                // No response was outstanding when the wait began.
                 Err(_) => {}
             }
         }

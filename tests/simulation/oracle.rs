@@ -17,16 +17,16 @@ use stampede::domain::{
 
 use crate::world::World;
 
-/// How a call ended, for its caller.
+/// The result of a call, as its caller saw it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     Replied(Reply),
-    /// It said that nothing happened and nothing will.
+    /// The node stated that the call had no effect, and never will.
     NotDone,
     Unknown,
 }
 
-/// What a command is known by: the same body again is the same request.
+/// The idempotency key of a command. The same key with the same body is the same request.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Id {
     Series(SeriesCode),
@@ -46,7 +46,7 @@ pub enum Id {
 }
 
 impl Id {
-    /// None: not a client's command.
+    /// Returns `None` for a command that clients do not send.
     fn of(command: &Command) -> Option<Self> {
         match command {
             Command::Attributed(_) => Self::of(command.action()),
@@ -78,7 +78,7 @@ impl Id {
 struct Attempts {
     /// Bodies that may have taken effect: acknowledged, unknown or still in flight.
     possible: Vec<Command>,
-    /// The body that was acknowledged, its place and what was said.
+    /// The acknowledged body, with its place and outcome.
     acknowledged: Option<(Command, Place, Outcome)>,
     refused: Vec<(Command, Place)>,
     in_flight: usize,
@@ -87,26 +87,26 @@ struct Attempts {
 #[derive(Default)]
 struct State {
     attempts: BTreeMap<Id, Attempts>,
-    /// Every sighting of a serial, in any answer.
+    /// Every serial number that appeared in a response.
     holders: BTreeMap<(SeriesCode, u64), OrderId>,
-    /// Every document that a stamp was told to be on.
+    /// Every stamp and document that a response paired.
     documents: BTreeMap<(SeriesCode, StampNumber), DocumentDigest>,
-    /// Orders whose payment was answered with serials, and where.
+    /// Orders whose payment was acknowledged with serial numbers, and the place of that payment.
     issued: BTreeMap<OrderId, Place>,
-    /// The highest place of any answer so far.
+    /// The highest place in any response so far.
     latest: Option<Place>,
-    /// The highest index that a linearizable read was good for.
+    /// The highest index of any linearizable read so far.
     read_index: u64,
 }
 
-/// Captured when a call starts: the least that the call must observe.
+/// Captured when a call starts: the oldest state that the call may observe.
 #[derive(Debug, Clone, Copy)]
 pub struct Floor {
     latest: Option<Place>,
     read_index: u64,
 }
 
-/// Cheap to clone: clones share what was told.
+/// Cheap to clone: clones share the recorded responses.
 #[derive(Clone)]
 pub struct Oracle {
     world: World,
@@ -122,7 +122,7 @@ impl Oracle {
         self.state.lock().expect("the lock is not poisoned")
     }
 
-    /// To be called before a call is made.
+    /// Records the start of a call.
     pub fn invoke(&self, commands: &[Command]) -> Floor {
         let mut state = self.lock();
         for command in commands {
@@ -133,7 +133,7 @@ impl Oracle {
         Floor { latest: state.latest, read_index: state.read_index }
     }
 
-    /// To be called when the caller knows how its call ended.
+    /// Records the result of a call.
     pub fn answered(&self, floor: Floor, command: &Command, answer: &Answer) {
         let Some(id) = Id::of(command) else { return };
         let mut found = Vec::new();
@@ -146,8 +146,8 @@ impl Oracle {
             Answer::Unknown => attempts.remember(command),
             Answer::Replied(reply) => {
                 found.extend(attempts.replied(command, reply));
-                // A fresh execution comes after everything that was answered before it was asked
-                // for.
+                // A new execution is ordered after every command that was acknowledged before the
+                // call started.
                 if !reply.replayed && floor.latest.is_some_and(|floor| reply.place <= floor) {
                     found.push(("OutOfOrder", format!("{command:?} is at {}, floor {:?}", reply.place, floor.latest)));
                 }
@@ -177,7 +177,7 @@ impl Oracle {
         self.report(found);
     }
 
-    /// A linearizable read of an order, good for `index`.
+    /// Checks a linearizable read of an order, which was served at `index`.
     pub fn read(&self, floor: Floor, index: u64, id: OrderId, order: Option<&Order>) {
         let mut found = Vec::new();
         let mut state = self.lock();
@@ -186,7 +186,7 @@ impl Oracle {
             found.push(("StaleRead", format!("a read of {id} is good for {index}, not for {least}")));
         }
         state.read_index = state.read_index.max(index);
-        // Whatever was answered with a place up to `index` must show.
+        // The read must reflect every command that was acknowledged at or before `index`.
         let shows = |place: &Place| place.log_index <= index;
         let done =
             |id: &Id| state.attempts.get(id).and_then(|attempts| attempts.acknowledged.as_ref()).map(|(_, place, _)| place);
@@ -242,7 +242,7 @@ impl Oracle {
         self.report(found);
     }
 
-    /// Commands that were acknowledged, and ids of which it is not known whether they happened.
+    /// Counts the acknowledged commands, and the ids whose outcome is unknown.
     pub fn tally(&self) -> (usize, usize) {
         let state = self.lock();
         let acknowledged = state.attempts.values().filter(|attempts| attempts.acknowledged.is_some()).count();
@@ -256,7 +256,8 @@ impl Oracle {
         self.lock().attempts.values().map(|attempts| attempts.in_flight).sum()
     }
 
-    /// One body of each id that may have happened: asked again, it becomes known.
+    /// Returns one body for each id that may have taken effect. Resubmitting it resolves the
+    /// outcome.
     pub fn unknowns(&self) -> Vec<Command> {
         let state = self.lock();
         let unknown = state.attempts.values().filter(|attempts| attempts.acknowledged.is_none());
@@ -283,7 +284,8 @@ impl Attempts {
         if let Outcome::Refused(refusal) = reply.outcome {
             self.refused.push((command.clone(), reply.place));
             let (body, place, _) = self.acknowledged.as_ref()?;
-            // A refusal before the execution was right at its time, whichever answer arrived first.
+            // A refusal that precedes the execution was correct at the time, whichever response
+            // arrived first.
             return (body == command && *place < reply.place).then(|| {
                 ("AnswerChanged", format!("{command:?} was done at {place}, refused at {}: {refusal:?}", reply.place))
             });
@@ -318,7 +320,7 @@ impl State {
         None
     }
 
-    /// A stamp is one of its order's, and on one document.
+    /// Checks that a stamp belongs to its order, and is on only one document.
     fn stamped(&mut self, order: OrderId, series: SeriesCode, number: StampNumber, document: DocumentDigest) -> Vec<Found> {
         let first = *self.documents.entry((series, number)).or_insert(document);
         let holder = *self.holders.entry((series, number.get())).or_insert(order);
@@ -401,15 +403,15 @@ fn is_body_of_payment(command: &Command, record: &Payment) -> bool {
         if (payment, order, amount) == (&record.name, &record.order, &record.amount))
 }
 
-/// The ledger holds what was acknowledged.
+/// Checks that the ledger holds an acknowledged command's result.
 fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Outcome) -> Result<(), String> {
     let Ok(kept) = match command {
         _ if ledger.peek_correction(place).is_some() => Ok(true),
         Command::CorrectEntry { entry, .. } => {
-            Ok(matches!(outcome, Outcome::EntryCorrected(told) if ledger.peek_correction(*entry) == Some(told) && told.place == place))
+            Ok(matches!(outcome, Outcome::EntryCorrected(reported) if ledger.peek_correction(*entry) == Some(reported) && reported.place == place))
         }
         Command::ReversePayment { payment, .. } => Ok(ledger.peek_payment(payment).is_some_and(|payment| {
-            matches!(outcome, Outcome::PaymentReversed(told) if payment.reversals.contains(&told.reversal) && told.reversal.place == place)
+            matches!(outcome, Outcome::PaymentReversed(reported) if payment.reversals.contains(&reported.reversal) && reported.reversal.place == place)
         })),
         Command::OpenSeries(terms) => {
             ledger.series(terms.code()).map(|series| series.is_some_and(|series| series.opened == place))
@@ -434,8 +436,8 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         })),
         Command::StampDocument { order, document } => ledger.stamping(*order, *document).map(|stamping| {
             stamping.is_some_and(|stamping| {
-                let told = Outcome::DocumentStamped { series: stamping.series, number: stamping.number };
-                stamping.place == place && told == *outcome
+                let reported = Outcome::DocumentStamped { series: stamping.series, number: stamping.number };
+                stamping.place == place && reported == *outcome
             })
         }),
         Command::StampFromAccount { account, document } => {
@@ -471,7 +473,7 @@ mod tests {
 
     const ORDER: OrderId = OrderId::from_bytes([1; 16]);
 
-    /// The names of the violations that `tell` leads to.
+    /// Returns the names of the violations that `tell` causes.
     fn violations(tell: impl FnOnce(&Oracle)) -> Vec<&'static str> {
         let world = World::new(0, false);
         let oracle = Oracle::new(world.clone());

@@ -19,9 +19,9 @@ use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::{Violation, World, elapsed, sleep};
 
-/// After the heal, all nodes agree and serve within this, virtual time.
+/// Virtual time after the heal within which all nodes must agree and serve.
 const CONVERGES_WITHIN: Duration = Duration::from_secs(10);
-/// How often convergence is looked for.
+/// Interval between checks for convergence.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The exit code of the test harness after a panic.
@@ -32,7 +32,7 @@ pub struct Report {
     pub violations: Vec<Violation>,
     pub counts: BTreeMap<&'static str, u64>,
     pub virtual_time: Duration,
-    /// BLAKE3 of the trace, and its lines.
+    /// The BLAKE3 hash of the trace, and its line count.
     pub trace_digest: (String, u64),
     pub trace_tail: Vec<String>,
     pub acknowledged: usize,
@@ -130,7 +130,7 @@ async fn settle(cluster: &Cluster, workload: &Workload) {
             sleep(POLL_INTERVAL).await;
         }
     }
-    // The leader learns at its next poll that the disks have room again.
+    // The leader learns at its next poll that the disks have free space again.
     while cluster.running().iter().any(|(_, node, _)| node.status().refuses_new_orders) {
         if cluster.world.is_violated() || is_over(cluster, deadline, "StillRefusingOrders", 0) {
             return;
@@ -184,7 +184,7 @@ fn has_converged(cluster: &Cluster) -> bool {
         })
 }
 
-/// Every replica, record by record.
+/// Checks every record of every replica.
 fn scan(cluster: &Cluster, workload: &Workload) {
     let members = cluster.members();
     let first = cluster.ledger(members[0]).contents();

@@ -14,18 +14,19 @@ use crate::net::{Cut, Direction};
 use crate::swarm::FaultKind;
 use crate::world::{RngStream, elapsed, sleep};
 
-/// How long a node stays down, microseconds: at once, or longer than a lease.
+/// Downtime of a node, in microseconds: almost none, or longer than a lease.
 const DOWN_AT_ONCE: (u64, u64) = (100, 5_000);
 const DOWN_FOR_A_WHILE: (u64, u64) = (5_000, 1_500_000);
-/// How long a cut lasts, microseconds.
+/// Duration of a cut, in microseconds.
 const CUT_LASTS: (u64, u64) = (20_000, 1_500_000);
-/// How long disks are low, microseconds.
+/// Duration of low disk space, in microseconds.
 const LOW_LASTS: (u64, u64) = (20_000, 1_500_000);
 /// Share of cuts that the sender notices at once.
 const REFUSED_PPM: u32 = 300_000;
-/// How far a clock jumps either way, milliseconds: an hour, longer than any payment window here.
+/// Maximum clock jump in either direction, in milliseconds: an hour, which exceeds every payment
+/// window here.
 const CLOCK_JUMP_MS: i64 = 3_600_000;
-/// How long an operator waits for a snapshot or a transfer.
+/// Timeout of an operator's snapshot or leadership transfer.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Injects faults until `until`.

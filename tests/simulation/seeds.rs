@@ -49,7 +49,7 @@ fn explain(report: &Report) -> String {
     )
 }
 
-/// Runs the seeds on as many threads as there are cores; the reports in the seeds' order.
+/// Runs the seeds on as many threads as there are cores. Returns the reports in seed order.
 fn run_all(seeds: std::ops::Range<u64>) -> Vec<Report> {
     let next = AtomicU64::new(seeds.start);
     let reports = Mutex::new(BTreeMap::new());
@@ -84,7 +84,7 @@ fn tally(reports: &[Report]) -> String {
 /// The violations that detect each planted bug within the simulation's reach.
 ///
 /// Bugs 1, 4, 7, 8 and 13 are in consensus, and 9 is in the domain. Bugs 2, 3, 10, 14 and 15 are in
-/// the RocksDB ledger and 5 and 6 in the RocksDB log, with twins in `ledger.rs` and `disk.rs`. Bugs
+/// the RocksDB ledger and 5 and 6 in the RocksDB log, with copies in `ledger.rs` and `disk.rs`. Bugs
 /// 11 and 12 are in transport, which is not simulated; the drill finds them. Bug 16 is found by
 /// `a_leader_whose_disk_stalls_steps_down`.
 fn found_by(bug: u8) -> Option<&'static [&'static str]> {
@@ -209,7 +209,7 @@ fn same_seed_gives_the_same_trace_in_two_processes() {
 /// Number of seeds for a test that expects a violation. One seed that shows it is enough.
 const DEFECT_SEEDS: u64 = 20;
 
-/// What is violated first in each of the seeds.
+/// Returns the first violation of each seed.
 fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
     (0..DEFECT_SEEDS).filter_map(|seed| run(seed, &plan).violations.into_iter().next()).collect()
 }

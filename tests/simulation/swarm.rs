@@ -31,7 +31,7 @@ pub struct DiskFaults {
     /// The disk acknowledges syncs early, so a crash loses the newest records and the vote. No
     /// cluster survives that; it is only used to validate the checks.
     pub lies: bool,
-    /// Every sync fails from now on, and says so.
+    /// Every sync returns an error.
     pub fails: bool,
 }
 
@@ -49,7 +49,7 @@ pub struct NetworkFaults {
     pub slow_chance: Ppm,
     pub slow: Micros,
     pub drop_chance: Ppm,
-    /// Calls of this name never arrive.
+    /// Calls with this name are always dropped.
     pub loses: Option<&'static str>,
 }
 
@@ -59,16 +59,16 @@ impl NetworkFaults {
     }
 }
 
-/// What the schedule may do to the cluster, and how often.
+/// The faults that the schedule may inject, and their frequency.
 #[derive(Debug, Clone)]
 pub struct Schedule {
     pub kinds: Vec<FaultKind>,
-    /// Between one fault and the next.
+    /// Interval between faults.
     pub pause: Micros,
     /// Chance that a crashed node restarts within milliseconds.
     pub restart_at_once_chance: Ppm,
-    /// The node whose clock is not to be trusted: no cluster keeps time while half of its clocks
-    /// are wrong.
+    /// The only node whose clock may jump. No cluster can keep time if half of its clocks are
+    /// wrong.
     pub wrong_clock: u64,
 }
 
@@ -88,7 +88,7 @@ pub enum FaultKind {
     Snapshot,
     /// A leadership transfer, as before a planned stop.
     TransferLeader,
-    /// The clock of [`Schedule::wrong_clock`], forward or back.
+    /// A jump of the clock of [`Schedule::wrong_clock`], in either direction.
     JumpClock,
     /// Some disks fall below their free-space floor for a while.
     LowDisks,
@@ -100,9 +100,9 @@ pub struct Swarm {
     pub network: NetworkFaults,
     pub schedule: Schedule,
     pub clients: usize,
-    /// Virtual time under faults; healing comes after it.
+    /// Virtual duration of the fault phase, which the heal follows.
     pub duration: Duration,
-    /// Between one call of a client and its next.
+    /// Pause between a client's calls.
     pub think: Micros,
     /// Capacity of the second series, which runs out.
     pub scarce_capacity: u64,
@@ -122,7 +122,7 @@ pub struct Swarm {
     pub without: Option<Safeguard>,
 }
 
-/// Virtual time under faults of one seed.
+/// Virtual duration of one seed's fault phase.
 const DURATION: Duration = Duration::from_secs(6);
 
 impl Swarm {
@@ -234,7 +234,7 @@ impl Swarm {
         swarm
     }
 
-    /// All nodes lose power at once, again and again.
+    /// All nodes repeatedly lose power at the same time.
     pub fn power_cuts(world: &World) -> Self {
         let mut swarm = Self::draw(world);
         swarm.schedule = Schedule {

@@ -14,7 +14,7 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// Lines of the trace kept for a failure's report; the digest covers all of them.
+/// Trace lines that are kept for a failure report. The digest covers the whole trace.
 const TRACE_TAIL_LINES: usize = 400;
 /// Unix time at the start of the virtual clock, milliseconds: 5 September 2024, 08:00 WIB, the
 /// morning of the rush.
@@ -77,7 +77,7 @@ impl World {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        // Also after a panic: it is reported with the trace up to it.
+        // Ignores poisoning, so that a panic is reported with its trace.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -85,12 +85,12 @@ impl World {
         from(&mut self.lock().streams[stream as usize])
     }
 
-    /// True with this chance, in parts of a million.
+    /// Returns true with this probability, in parts per million.
     pub fn chance(&self, stream: RngStream, ppm: u32) -> bool {
         self.draw(stream, |rng| rng.random_range(0..1_000_000u32) < ppm)
     }
 
-    /// Microseconds between the two, uniformly.
+    /// Draws a duration uniformly between the bounds, which are in microseconds.
     pub fn micros(&self, stream: RngStream, (least, most): (u64, u64)) -> Duration {
         Duration::from_micros(self.draw(stream, |rng| rng.random_range(least..=most)))
     }
@@ -131,13 +131,13 @@ impl World {
         self.lock().counts.clone()
     }
 
-    /// BLAKE3 over every line of the trace, and how many there were.
+    /// Returns the BLAKE3 hash of the whole trace, and its line count.
     pub fn trace_digest(&self) -> (String, u64) {
         let inner = self.lock();
         (inner.trace.finalize().to_hex().to_string(), inner.trace_lines)
     }
 
-    /// The last lines of the trace; all of them, if the run was asked to keep them.
+    /// Returns the last lines of the trace, or all of them if the run keeps the whole trace.
     pub fn trace_text(&self) -> Vec<String> {
         let inner = self.lock();
         inner.whole.clone().unwrap_or_else(|| inner.tail.iter().cloned().collect())

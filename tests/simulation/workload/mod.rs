@@ -29,18 +29,18 @@ use crate::world::{RngStream, World, elapsed, sleep, trace};
 /// The statutory face value, in rupiah.
 const FACE_VALUE_IDR: u64 = 10_000;
 const AMPLE_CAPACITY: u64 = 1_000_000;
-/// How often a buyer tries one request before leaving it unknown.
+/// Maximum attempts of one request, after which its outcome stays unknown.
 const TRIES_MAX: u32 = 5;
-/// Between two tries, microseconds.
+/// Pause between attempts, in microseconds.
 const TRY_AGAIN_AFTER: (u64, u64) = (1_000, 120_000);
-/// How long a buyer waits for one answer, microseconds.
+/// Timeout of one call, in microseconds.
 const TIMEOUT: (u64, u64) = (60_000, 1_200_000);
-/// Between a buyer and a node, microseconds.
+/// Network delay between a buyer and a node, in microseconds.
 const ACCESS_DELAY: (u64, u64) = (50, 500);
 /// Delay between two deliveries of one payment notification, in microseconds.
 const NOTICE_DELAY: (u64, u64) = (500, 700_000);
-/// After the payment window, until a late payment: by then the leader has had the order expire, as
-/// a rule.
+/// Delay from the end of the payment window to a late payment. The leader has usually expired the
+/// order by then.
 const LATE: Duration = Duration::from_millis(700);
 
 /// Cheap to clone: clones share everything.
@@ -52,7 +52,7 @@ pub struct Workload {
     series: Arc<[SeriesTerms; 2]>,
 }
 
-/// What a buyer does about an order that was placed.
+/// A buyer's action after placing an order.
 #[derive(Debug, Clone, Copy)]
 enum Intent {
     Pay,
@@ -64,11 +64,11 @@ enum Intent {
     Forget,
     PayAndVoid,
     PayAndStamp,
-    /// Void and stamp at once: one of them comes first.
+    /// A void and a stamping that race.
     PayAndRace,
-    /// Money goes back at the gateway while the order is stamped or voided.
+    /// A reversal at the gateway races with a stamping or a void.
     PayAndReverse,
-    /// A clerk mistypes the payment, and corrects that.
+    /// A clerk mistypes the payment, and then corrects it.
     PayAfterCorrection,
 }
 
@@ -101,7 +101,7 @@ impl Workload {
     }
 
     /// # Panics
-    /// The healthy cluster does not open its series.
+    /// The series cannot be opened although the cluster is healthy.
     pub async fn open(&self) {
         for terms in self.series.iter() {
             let mut is_open = false;
@@ -111,7 +111,7 @@ impl Workload {
         }
     }
 
-    /// One buyer after the other, until `until`.
+    /// Runs buyers one after another until `until`.
     pub async fn serve(self, until: Duration) {
         while elapsed() < until && !self.world.is_violated() {
             sleep(self.world.micros(RngStream::Workload, self.cluster.swarm.think)).await;
@@ -130,8 +130,7 @@ impl Workload {
             quantity: Quantity::new(quantity).expect("in range"),
         };
         if self.one_in(20) {
-            // Another body under the same id, at the same time: at most one of them may be
-            // accepted.
+            // A concurrent request with the same id and another body. At most one may be accepted.
             let workload = self.clone();
             let other = place(quantity + 1);
             SimRuntime::spawn(async move { workload.call_with_retries(other).await });
@@ -146,7 +145,7 @@ impl Workload {
         if placed.is_some_and(|reply| matches!(reply.outcome, Outcome::Refused(_))) && !self.one_in(8) {
             return;
         }
-        // The rest in the background: this client goes on with its next order.
+        // The purchase continues in the background, while this client places its next order.
         SimRuntime::spawn(self.clone().settle(order, FACE_VALUE_IDR * u64::from(quantity)));
     }
 
@@ -197,7 +196,7 @@ impl Workload {
         }
     }
 
-    /// The provider reports a payment, more than once, each time on its own.
+    /// Reports a payment several times, in independent calls, as a gateway does.
     async fn notify(&self, order: OrderId, which: &str, amount_idr: u64) {
         let payment = payment_of(order, which);
         let notice = |amount_idr| Command::RecordPayment {
@@ -238,13 +237,14 @@ impl Workload {
         }
     }
 
-    /// A document or two, and one of them again.
+    /// Stamps one or two documents, and repeats one of the requests.
     async fn stamp(&self, order: OrderId) {
         let document = |number| DocumentDigest::from_bytes([number; 32]);
         let reseller = || reseller_of(order).filter(|_| self.has_level_one());
         let documents = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=6));
         for number in 0..documents {
-            // A reseller's other orders race for the same stamps, and now and then for one document.
+            // A reseller's other orders race for the same stamps, and sometimes for the same
+            // document.
             let command = match reseller().filter(|_| number % 2 == 1) {
                 Some(account) => Command::StampFromAccount { account, document: document(number + order.as_bytes()[1] % 32) },
                 None => Command::StampDocument { order, document: document(number) },
@@ -257,8 +257,7 @@ impl Workload {
         }
     }
 
-    /// Every second refund is paid out; now and then two clerks do it at once, or one is wrong
-    /// about the amount.
+    /// Settles half of the refunds. Sometimes two clerks race, or one states a wrong amount.
     async fn settle_refund(&self, payment: PaymentName, amount_idr: u64) {
         if self.one_in(2) {
             return;
@@ -299,7 +298,7 @@ impl Workload {
         None
     }
 
-    /// One call at one node; `answers[i]` is for `commands[i]`.
+    /// Makes one call to one node. `answers[i]` is the result of `commands[i]`.
     pub async fn call(&self, node_id: u64, commands: Vec<Command>, within: Duration) -> Vec<Answer> {
         let floor = self.oracle.invoke(&commands);
         let answers = self.submit(node_id, &commands, within).await;

@@ -56,7 +56,8 @@ impl Workload {
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
         let mistyped = Command::RecordPayment { payment: payment.clone(), order, amount: Rupiah::from_idr(price_idr / 10) };
-        // One attempt only, because one that was still in flight would record it again.
+        // Only one attempt, because an earlier one that is still in flight would record the payment
+        // again.
         let answers = self.call(self.random_member(), vec![mistyped], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
         let correct =
