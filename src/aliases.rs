@@ -200,3 +200,49 @@ pub(crate) mod transport_peers_contact {
     pub use crate::transport::peers::contact::AdvertisedAddresses as ReachedAt;
     pub use crate::transport::peers::contact::ConfiguredMembers as Named;
 }
+
+/// Methods that were renamed or superseded.
+mod methods {
+    use std::sync::Arc;
+
+    use crate::operations::disk_floor::DiskFloor;
+    use crate::storage::{DataDir, DiskStats, RocksLedger, RocksLog, StorageError, StoreStats};
+    use crate::transport::GrpcPeers;
+    use crate::transport::peers::PeerMetrics;
+
+    impl DataDir {
+        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        pub fn disk_figures(&self) -> Result<DiskStats, StorageError> {
+            self.disk_stats()
+        }
+    }
+
+    impl DiskFloor {
+        #[deprecated(since = "0.3.0", note = "use `watch`")]
+        pub fn judge(&mut self, free_bytes: u64) -> bool {
+            self.update(free_bytes)
+        }
+    }
+
+    impl GrpcPeers {
+        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        #[must_use]
+        pub fn figures(&self) -> Arc<PeerMetrics> {
+            self.metrics()
+        }
+    }
+
+    impl RocksLedger {
+        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        pub fn figures(&self) -> Result<StoreStats, StorageError> {
+            self.stats()
+        }
+    }
+
+    impl RocksLog {
+        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        pub fn figures(&self) -> Result<StoreStats, StorageError> {
+            self.stats()
+        }
+    }
+}

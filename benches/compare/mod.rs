@@ -77,11 +77,11 @@ async fn take_turn(report: &mut Report, system: System, load: Load, length: Dura
         return Ok(());
     }
     let plan = Plan::Time { warm_up: WARM_UP, length };
-    let figures = match system {
+    let stats = match system {
         System::Stampede => measure(Cluster::start().await, load, plan).await,
         System::Postgres => measure(Postgres::start(load.callers).await?, load, plan).await,
         System::Etcd => measure(Etcd::start(&[]).await?, load, plan).await,
     };
-    report.add(system, load, length, figures?);
+    report.add(system, load, length, stats?);
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::loads::{Kind, Load};
-use super::system::{Figures, System};
+use super::system::{Stats, System};
 use crate::support::machine::Machine;
 use crate::support::results::median;
 
@@ -53,8 +53,8 @@ pub struct Row {
     system: System,
     load: Load,
     seconds: u64,
-    median: Figures,
-    pub rounds: Vec<Figures>,
+    median: Stats,
+    pub rounds: Vec<Stats>,
 }
 
 #[derive(Default, Serialize)]
@@ -89,14 +89,14 @@ impl Report {
         Self { machine, versions: BTreeMap::new(), results: Vec::new(), failover: BTreeMap::new(), ratios: Vec::new() }
     }
 
-    pub fn add(&mut self, system: System, load: Load, length: Duration, figures: Figures) {
-        print_row(system, load, &figures);
+    pub fn add(&mut self, system: System, load: Load, length: Duration, stats: Stats) {
+        print_row(system, load, &stats);
         match self.results.iter_mut().find(|row| (row.system, row.load) == (system, load)) {
             Some(row) => {
-                row.rounds.push(figures);
+                row.rounds.push(stats);
                 row.median = medians(&row.rounds);
             }
-            None => self.results.push(Row { system, load, seconds: length.as_secs(), median: figures, rounds: vec![figures] }),
+            None => self.results.push(Row { system, load, seconds: length.as_secs(), median: stats, rounds: vec![stats] }),
         }
         self.ratios = self.ratios();
     }
@@ -155,9 +155,9 @@ impl Report {
     }
 }
 
-fn medians(rounds: &[Figures]) -> Figures {
-    let of = |figure: fn(&Figures) -> f64| median(rounds.iter().map(figure)).unwrap_or_default();
-    Figures {
+fn medians(rounds: &[Stats]) -> Stats {
+    let of = |statistic: fn(&Stats) -> f64| median(rounds.iter().map(statistic)).unwrap_or_default();
+    Stats {
         per_second: of(|round| round.per_second),
         p50_ms: of(|round| round.p50_ms),
         p99_ms: of(|round| round.p99_ms),
@@ -172,8 +172,8 @@ pub fn print_header(title: &str) {
     println!("{title:25} per second   p50 ms   p99 ms  server µs  client µs    bytes  retries");
 }
 
-fn print_row(system: System, load: Load, figures: &Figures) {
-    let Figures { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } = figures;
+fn print_row(system: System, load: Load, stats: &Stats) {
+    let Stats { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } = stats;
     println!(
         "{load:14} {:10} {per_second:>10.0} {p50_ms:>8.2} {p99_ms:>8.2} {server_cpu_us:>10.1} {client_cpu_us:>10.1} \
          {bytes_written:>8.0} {retries:>8.0}",

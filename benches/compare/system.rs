@@ -70,7 +70,7 @@ pub trait Servers {
 
 /// Costs are per order, or per read.
 #[derive(Clone, Copy, Serialize)]
-pub struct Figures {
+pub struct Stats {
     pub per_second: f64,
     pub p50_ms: f64,
     pub p99_ms: f64,
@@ -81,7 +81,7 @@ pub struct Figures {
 }
 
 /// Runs a load on new servers, and checks that they hold every order that was counted.
-pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Figures, BenchError> {
+pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Stats, BenchError> {
     let preloaded = if load.kind == Kind::Read { Some(servers.preload(READ_ORDERS).await?) } else { None };
     servers.settle().await?;
     let server_cpu = || process::cpu_time_with_children(&servers.pids());
@@ -100,7 +100,7 @@ pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Fi
         return Err(BenchError::Setting { name: "BENCH_SECONDS", cause: format!("{load} ended during its warm-up") });
     }
     let each = |total: f64| total / window.completed as f64;
-    Ok(Figures {
+    Ok(Stats {
         per_second: window.per_second(),
         p50_ms: window.latency_ms(50),
         p99_ms: window.latency_ms(99),

@@ -92,9 +92,9 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
     }
     let mut other = Cluster::start().await;
     for _ in 0..ROUNDS {
-        steps.extend(during_restarts(&mut other, async || {}).await.map(|felt| (Step::NothingBeside, felt)));
+        steps.extend(during_restarts(&mut other, async || {}).await.map(|impact| (Step::NothingBeside, impact)));
         steps.extend(
-            during_restarts(&mut other, async || hand_over(cluster).await).await.map(|felt| (Step::HandOverBeside, felt)),
+            during_restarts(&mut other, async || hand_over(cluster).await).await.map(|impact| (Step::HandOverBeside, impact)),
         );
         for node in cluster.nodes() {
             let step = if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
@@ -150,7 +150,7 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
         ("  SIGTERM of a follower", &[Step::StopFollower]),
         ("  a start", &[Step::Start]),
     ] {
-        let counts = |came| steps.iter().any(|(step, felt)| wanted.contains(step) && felt.contains(came));
+        let counts = |came| steps.iter().any(|(step, impact)| wanted.contains(step) && impact.contains(came));
         let mut waits: Vec<Duration> = buyers.iter().filter(|(came, _)| counts(came)).map(|(_, waited)| *waited).collect();
         waits.sort_unstable();
         let [p50, p99, max] =

@@ -61,26 +61,26 @@ impl Portal {
     }
 
     fn sends(&self) -> bool {
-        let mut door = self.breaker.lock().expect("no panic");
-        match *door {
+        let mut breaker = self.breaker.lock().expect("no panic");
+        match *breaker {
             Breaker::Passing => true,
             Breaker::TrippedUntil(until) if Instant::now() >= until => {
-                *door = Breaker::Probing;
+                *breaker = Breaker::Probing;
                 true
             }
             Breaker::TrippedUntil(_) | Breaker::Probing => false,
         }
     }
 
-    fn record_response(&self, told: &HeaderMap) {
+    fn record_response(&self, headers: &HeaderMap) {
         if self.policy == BackoffPolicy::Deaf {
             return;
         }
-        let retry_delay = Status::from_header_map(told).and_then(|status| status.get_details_retry_info()?.retry_delay);
-        let mut door = self.breaker.lock().expect("no panic");
+        let retry_delay = Status::from_header_map(headers).and_then(|status| status.get_details_retry_info()?.retry_delay);
+        let mut breaker = self.breaker.lock().expect("no panic");
         match retry_delay {
-            Some(delay) => *door = Breaker::TrippedUntil(Instant::now() + delay),
-            None if matches!(*door, Breaker::Probing) => *door = Breaker::Passing,
+            Some(delay) => *breaker = Breaker::TrippedUntil(Instant::now() + delay),
+            None if matches!(*breaker, Breaker::Probing) => *breaker = Breaker::Passing,
             None => {}
         }
     }
@@ -129,9 +129,9 @@ pub async fn rush(
 async fn buy_once(portal: Portal, gateway: Connection, seen: Arc<Rush>) {
     const PAYMENT_TRIES_MAX: usize = 20;
     let order = orders::new_order();
-    let (_, told) = portal.connection.exchange(orders::PLACE_ORDER, &order).await.unwrap_or_default();
-    portal.record_response(&told);
-    match told.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
+    let (_, headers) = portal.connection.exchange(orders::PLACE_ORDER, &order).await.unwrap_or_default();
+    portal.record_response(&headers);
+    match headers.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
         Some(Code::Ok) => {}
         Some(Code::ResourceExhausted) => {
             seen.orders_shed.fetch_add(1, Ordering::Relaxed);

@@ -367,8 +367,8 @@ mod tests {
             ),
             (facts(7, &[1, 2, 3, 4, 5, 6, 7, 9]), PROMOTE_9, "promoting node 9 leaves 8 voters; the limit is 7"),
         ];
-        for (facts, change, told) in table {
-            assert_eq!(refused(&facts, change), told);
+        for (facts, change, expected) in table {
+            assert_eq!(refused(&facts, change), expected);
         }
     }
 
@@ -428,16 +428,16 @@ mod tests {
     #[test]
     fn replace_needs_a_voter_and_a_learner() {
         let facts = facts(3, &[1, 2, 3, 9]);
-        let told = refused(&facts, MemberChange::Replace { old: 3, new: 2 });
+        let message = refused(&facts, MemberChange::Replace { old: 3, new: 2 });
         assert_eq!(
-            told,
+            message,
             "replacing node 3 with node 2, which is already a voter, \
              leaves 2 voters, quorum 2, of which 2 are reachable: refused"
         );
         let mut two_learners = facts;
         two_learners.members.insert(8);
-        let told = refused(&two_learners, MemberChange::Replace { old: 8, new: 9 });
-        assert_eq!(told, "replacing node 8 with node 9: node 8 is not a voter: refused");
+        let message = refused(&two_learners, MemberChange::Replace { old: 8, new: 9 });
+        assert_eq!(message, "replacing node 8 with node 9: node 8 is not a voter: refused");
     }
 
     #[test]

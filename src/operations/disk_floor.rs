@@ -23,7 +23,7 @@ impl DiskFloor {
 
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the floor by a margin.
-    pub fn judge(&mut self, free_bytes: u64) -> bool {
+    pub(crate) fn update(&mut self, free_bytes: u64) -> bool {
         let margin = if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
         // Free space equal to the floor is enough.
         self.is_low = free_bytes < self.floor_bytes.saturating_add(margin);
@@ -45,7 +45,7 @@ impl DiskFloor {
             // The storage statistics task logs read errors. A panic was reported where it happened.
             let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || read()).await else { continue };
             let (was_low, floor_bytes, free_bytes) = (self.is_low, self.floor_bytes, disk.free_bytes);
-            match (was_low, self.judge(free_bytes)) {
+            match (was_low, self.update(free_bytes)) {
                 (false, true) => {
                     tracing::error!(event = "disk_low", free_bytes, floor_bytes, "free disk space is below node.disk_floor")
                 }
@@ -71,13 +71,13 @@ mod tests {
         for (free_bytes, is_low) in
             [(2_000, false), (1_000, false), (999, true), (1_000, true), (1_249, true), (1_250, false), (1_000, false)]
         {
-            assert_eq!(floor.judge(free_bytes), is_low, "{free_bytes}");
+            assert_eq!(floor.update(free_bytes), is_low, "{free_bytes}");
         }
     }
 
     #[test]
     fn zero_floor_is_never_low() {
-        assert!(!DiskFloor::new(0).judge(0));
+        assert!(!DiskFloor::new(0).update(0));
     }
 
     #[tokio::test]
@@ -85,11 +85,11 @@ mod tests {
         let gone = || Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() });
         let free = |free_bytes| Ok(DiskStats { size_bytes: 10_000, free_bytes });
         let mut answers = vec![free(2_000), free(10), free(20), gone(), free(0), free(5_000)].into_iter();
-        let (asked, mut told) = tokio::sync::mpsc::unbounded_channel();
+        let (asked, mut changes) = tokio::sync::mpsc::unbounded_channel();
         let answers = parking_lot::Mutex::new(move || answers.next().unwrap_or_else(gone));
         let ask = move || (answers.lock())();
         let watching = tokio::spawn(DiskFloor::new(FLOOR).watch(ask, move |is_low| asked.send(is_low).unwrap()));
-        assert_eq!((told.recv().await, told.recv().await), (Some(true), Some(false)));
+        assert_eq!((changes.recv().await, changes.recv().await), (Some(true), Some(false)));
         watching.abort();
     }
 }

@@ -78,46 +78,46 @@ impl StorageStatsCache {
 mod tests {
     use super::*;
 
-    fn counted(figures: &StorageStatsCache) -> Vec<(Contradiction, u64)> {
-        figures.violations().filter(|(_, count)| *count > 0).collect()
+    fn counted(cache: &StorageStatsCache) -> Vec<(Contradiction, u64)> {
+        cache.violations().filter(|(_, count)| *count > 0).collect()
     }
 
     #[test]
     fn contradiction_is_counted_by_kind_in_every_sample() {
-        let figures = StorageStatsCache::default();
-        figures.take(Ok(StorageSample::default()));
-        assert_eq!(counted(&figures), []);
+        let cache = StorageStatsCache::default();
+        cache.take(Ok(StorageSample::default()));
+        assert_eq!(counted(&cache), []);
         for found in Contradiction::ALL {
-            figures.take(Ok(StorageSample { contradictions: vec![found], ..StorageSample::default() }));
+            cache.take(Ok(StorageSample { contradictions: vec![found], ..StorageSample::default() }));
         }
-        figures.take(Ok(StorageSample { contradictions: vec![Contradiction::Stock], ..StorageSample::default() }));
-        assert_eq!(figures.last().paid_not_issued_since_ms, None);
+        cache.take(Ok(StorageSample { contradictions: vec![Contradiction::Stock], ..StorageSample::default() }));
+        assert_eq!(cache.last().paid_not_issued_since_ms, None);
         let expected = [(Contradiction::Money, 1), (Contradiction::IssuedWithoutPayment, 1), (Contradiction::Stock, 2)];
-        assert_eq!(counted(&figures), expected);
+        assert_eq!(counted(&cache), expected);
     }
 
     #[test]
     fn paid_not_issued_age_starts_at_first_sample() {
-        let figures = StorageStatsCache::default();
-        let told = || StorageSample { contradictions: vec![Contradiction::IssuedWithoutPayment], ..StorageSample::default() };
-        figures.take(Ok(told()));
-        let first = figures.last().paid_not_issued_since_ms;
-        assert_eq!(first, Some(figures.last().at_ms));
-        figures.take(Ok(told()));
-        assert_eq!(figures.last().paid_not_issued_since_ms, first);
-        figures.take(Ok(StorageSample::default()));
-        assert_eq!(figures.last().paid_not_issued_since_ms, None);
+        let cache = StorageStatsCache::default();
+        let sample = || StorageSample { contradictions: vec![Contradiction::IssuedWithoutPayment], ..StorageSample::default() };
+        cache.take(Ok(sample()));
+        let first = cache.last().paid_not_issued_since_ms;
+        assert_eq!(first, Some(cache.last().at_ms));
+        cache.take(Ok(sample()));
+        assert_eq!(cache.last().paid_not_issued_since_ms, first);
+        cache.take(Ok(StorageSample::default()));
+        assert_eq!(cache.last().paid_not_issued_since_ms, None);
     }
 
     #[test]
     fn read_error_keeps_last_sample_and_its_time() {
-        let figures = StorageStatsCache::default();
-        assert_eq!(figures.last().at_ms, 0);
+        let cache = StorageStatsCache::default();
+        assert_eq!(cache.last().at_ms, 0);
         let disk = DiskStats { size_bytes: 10, free_bytes: 4 };
-        figures.take(Ok(StorageSample { disk, ..StorageSample::default() }));
-        let before = figures.last();
-        figures.take(Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() }));
-        assert_eq!((figures.last().disk, figures.last().at_ms), (disk, before.at_ms));
+        cache.take(Ok(StorageSample { disk, ..StorageSample::default() }));
+        let before = cache.last();
+        cache.take(Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() }));
+        assert_eq!((cache.last().disk, cache.last().at_ms), (disk, before.at_ms));
         assert!(before.at_ms > 0);
     }
 }

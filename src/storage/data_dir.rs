@@ -160,7 +160,7 @@ impl DataDir {
     ///
     /// # Errors
     /// The file system returned an error.
-    pub fn disk_figures(&self) -> Result<DiskStats, StorageError> {
+    pub(crate) fn disk_stats(&self) -> Result<DiskStats, StorageError> {
         DiskStats::of(self.path())
     }
 

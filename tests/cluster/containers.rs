@@ -38,12 +38,12 @@ fn docker(args: &[&str]) -> String {
 /// Returns the Compose command: the Docker plugin, or the older standalone program.
 fn compose() -> Option<Vec<&'static str>> {
     let is_there = |words: &[&str]| {
-        let told = Command::new(words[0]).args(&words[1..]).arg("version").output();
-        told.is_ok_and(|told| told.status.success())
+        let output = Command::new(words[0]).args(&words[1..]).arg("version").output();
+        output.is_ok_and(|output| output.status.success())
     };
     // `docker version` alone does not prove that an engine is running.
     let has_engine =
-        is_there(&["docker"]) && Command::new("docker").arg("info").output().is_ok_and(|told| told.status.success());
+        is_there(&["docker"]) && Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
     [vec!["docker", "compose"], vec!["docker-compose"]].into_iter().find(|words| has_engine && is_there(words))
 }
 

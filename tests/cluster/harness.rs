@@ -527,8 +527,8 @@ impl BackgroundCommand {
     pub(crate) fn token(&self) -> String {
         let mut token = None;
         until("a token is printed", || {
-            let told = self.stderr();
-            let printed = told.rsplit_once("--join ").and_then(|(_, rest)| rest.split_once('\n'));
+            let stderr = self.stderr();
+            let printed = stderr.rsplit_once("--join ").and_then(|(_, rest)| rest.split_once('\n'));
             token = printed.map(|(token, _)| token.to_owned());
             token.is_some()
         });

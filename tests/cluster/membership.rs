@@ -71,9 +71,9 @@ fn node_joins_is_promoted_and_removed_under_load() {
 
     let more = under_load(&address, || {
         let removed = cluster.stampede(&["member", "remove", "4"]);
-        let told = String::from_utf8_lossy(&removed.stderr);
-        assert_eq!(removed.status.code(), Some(2), "nobody is there to ask: {told}");
-        assert!(told.contains("--confirm test") && told.contains("after:  3 voters"), "{told}");
+        let stderr = String::from_utf8_lossy(&removed.stderr);
+        assert_eq!(removed.status.code(), Some(2), "nobody is there to ask: {stderr}");
+        assert!(stderr.contains("--confirm test") && stderr.contains("after:  3 voters"), "{stderr}");
         assert_eq!(cluster.voters(), [1, 2, 3, 4]);
         let made = cluster.json(None, &["member", "remove", "4", "--confirm", "test"]);
         assert_eq!(made["voters_after"], serde_json::json!([1, 2, 3]));
@@ -126,10 +126,10 @@ fn change_that_would_lose_quorum_is_rejected() {
     let (gone, stays) = (others.next().unwrap(), others.next().unwrap());
     cluster.kill(gone);
     let remove = ["member", "remove", &stays.to_string(), "--confirm", "test"];
-    let told = format!("removing node {stays} leaves 2 voters, quorum 2, of which 1 is reachable: refused (QUORUM_AT_RISK)");
+    let message = format!("removing node {stays} leaves 2 voters, quorum 2, of which 1 is reachable: refused (QUORUM_AT_RISK)");
     until("the leader does not hear the one that is gone", || {
         let planned = cluster.stampede(&[&remove[..], &["--dry-run"]].concat());
-        String::from_utf8_lossy(&planned.stderr).contains(&told)
+        String::from_utf8_lossy(&planned.stderr).contains(&message)
     });
     let refused = cluster.stampede(&remove);
     assert_eq!(refused.status.code(), Some(5), "{refused:?}");
@@ -180,8 +180,8 @@ fn interrupted_replacement_resumes_at_every_step() {
     drop(begun);
     restart_leader(&mut cluster);
     let refused = cluster.stampede(&["member", "replace", "3", "--with", "4", "--confirm", "test", "--wait", "1s"]);
-    let told = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(8) && told.contains("run the command again to resume"), "{told}");
+    let stderr = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(8) && stderr.contains("run the command again to resume"), "{stderr}");
     assert_eq!(cluster.voters(), [1, 2, 3]);
 
     // Step 3: the node is there, under the id that it has; the leader dies with the voters half changed, and the command with it.
@@ -198,8 +198,8 @@ fn interrupted_replacement_resumes_at_every_step() {
     cluster.start(leader);
     cluster.until_started(leader);
     until("a leader", || cluster.leader().is_some());
-    let (code, told) = cluster.spawn_command(&replace).wait();
-    assert_eq!(code, Some(0), "{told}");
+    let (code, stderr) = cluster.spawn_command(&replace).wait();
+    assert_eq!(code, Some(0), "{stderr}");
     assert_eq!(cluster.voters(), [1, 2, 4]);
     assert_eq!(cluster.wait(old).code(), Some(24), "{}", cluster.log(old));
     let again = cluster.json(None, &replace);

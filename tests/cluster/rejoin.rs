@@ -131,8 +131,8 @@ fn wiped_member_is_refused_and_cluster_continues() {
     cluster.wipe_disk(emptied);
     cluster.start(emptied);
     until("it says why nobody hears it", || {
-        let told = format!("this node {emptied} belongs to no cluster: its disk was emptied");
-        cluster.log(emptied).contains(&told)
+        let message = format!("this node {emptied} belongs to no cluster: its disk was emptied");
+        cluster.log(emptied).contains(&message)
     });
     place_orders(cluster.client_address(leader), SNAPSHOT_AFTER);
     let waits = cluster.http(emptied, "/readyz?verbose").unwrap();
@@ -159,9 +159,9 @@ fn init_requires_every_member_and_works_at_any() {
         cluster.until_started(node);
     }
     let made = cluster.stampede(&["init", "--name", "test"]);
-    let told = String::from_utf8_lossy(&made.stderr);
-    assert!(!made.status.success() && told.contains("member 3 at") && told.contains("connection refused"), "{told}");
-    assert!(told.contains("nothing was changed"), "{told}");
+    let stderr = String::from_utf8_lossy(&made.stderr);
+    assert!(!made.status.success() && stderr.contains("member 3 at") && stderr.contains("connection refused"), "{stderr}");
+    assert!(stderr.contains("nothing was changed"), "{stderr}");
     cluster.start(3);
     cluster.until_started(3);
     let made = cluster.stampede_at(3, &["init", "--name", "other"]);

@@ -123,8 +123,8 @@ fn unknown_one_query_lists_payments_without_stamps() {
     ];
     for node in cluster.nodes() {
         for (reason, orders, idr) in reasons {
-            let figure = |unit| cluster.metric(node, &format!("stampede_refunds_due_{unit}{{reason=\"{reason}\"}}"));
-            assert_eq!((figure("orders"), figure("amount_idr")), (Some(orders), Some(idr)), "{reason} at node {node}");
+            let gauge = |unit| cluster.metric(node, &format!("stampede_refunds_due_{unit}{{reason=\"{reason}\"}}"));
+            assert_eq!((gauge("orders"), gauge("amount_idr")), (Some(orders), Some(idr)), "{reason} at node {node}");
         }
     }
 }

@@ -15,12 +15,12 @@ fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
     cluster.until_started(1);
 
     assert_eq!(cluster.http(1, "/livez").unwrap().0, 200, "it lives without a cluster");
-    let (code, told) = cluster.http(1, "/readyz?verbose").unwrap();
+    let (code, body) = cluster.http(1, "/readyz?verbose").unwrap();
     assert_eq!(code, 503);
-    assert!(told.contains("[-]initialized failed: waiting for `stampede init`"), "{told}");
-    assert!(told.contains("[+]started ok"), "{told}");
-    let (code, told) = cluster.http(1, "/readyz?exclude=initialized,leader").unwrap();
-    assert_eq!((code, told.as_str()), (200, "ok\n"), "what is excluded does not count");
+    assert!(body.contains("[-]initialized failed: waiting for `stampede init`"), "{body}");
+    assert!(body.contains("[+]started ok"), "{body}");
+    let (code, body) = cluster.http(1, "/readyz?exclude=initialized,leader").unwrap();
+    assert_eq!((code, body.as_str()), (200, "ok\n"), "what is excluded does not count");
     until("it says so", || cluster.log(1).contains("\"event\":\"waiting_for_init\""));
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(10));
 
@@ -118,9 +118,9 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     cluster.write_key("08");
     cluster.start(1);
     until("it says so", || {
-        let told = cluster.http(1, "/readyz");
-        told.is_some_and(|(code, told)| {
-            code == 503 && told.contains("[-]serial_key failed: series CPN was opened with a different key")
+        let response = cluster.http(1, "/readyz");
+        response.is_some_and(|(code, body)| {
+            code == 503 && body.contains("[-]serial_key failed: series CPN was opened with a different key")
         })
     });
     until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
@@ -131,8 +131,8 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
         assert_ne!(verified.status.code(), Some(12), "it is not forged");
         String::from_utf8_lossy(&verified.stderr).contains("opened with another key")
     });
-    let told = String::from_utf8(cluster.stampede(&["series", "open", "CPQ", "--capacity", "10"]).stderr).unwrap();
-    assert!(told.contains("OTHER_SERIAL_KEY") && told.contains("serials.key_file"), "{told}");
+    let stderr = String::from_utf8(cluster.stampede(&["series", "open", "CPQ", "--capacity", "10"]).stderr).unwrap();
+    assert!(stderr.contains("OTHER_SERIAL_KEY") && stderr.contains("serials.key_file"), "{stderr}");
 }
 
 /// File size limit in KiB: enough to start, but not for the orders of the test below.

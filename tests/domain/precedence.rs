@@ -116,8 +116,8 @@ fn protos_list_refusals_in_precedence_order() {
     // them.
     assert!(OPERATORS.contains(Refusal::LevelTooLow.reason()) && PUBLIC.contains(Refusal::NotPermitted.reason()));
     for refusal in refusals().into_iter().filter(|refusal| *refusal > Refusal::NotPermitted) {
-        let told = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
-        assert!(told, "no method documents {}", refusal.reason());
+        let is_documented = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
+        assert!(is_documented, "no method documents {}", refusal.reason());
     }
     // The comments were found at all.
     let of = |name| methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice());
@@ -180,13 +180,13 @@ fn screaming(outcome: &PaymentOutcome) -> String {
 fn protos_list_payment_outcomes_in_precedence_order() {
     for (proto, refund) in [(PUBLIC, "REFUND_DUE_"), (STORED, "")] {
         let of_enum = proto.split("enum PaymentOutcome {").nth(1).and_then(|rest| rest.split('}').next());
-        let told: Vec<&str> =
+        let documented: Vec<&str> =
             of_enum.unwrap().lines().map(str::trim).filter(|line| line.starts_with("PAYMENT_OUTCOME_")).collect();
         let mut expect = vec!["PAYMENT_OUTCOME_UNSPECIFIED = 0;".to_owned()];
         for (number, outcome) in (1..).zip(outcomes()) {
             let refund = if matches!(outcome, PaymentOutcome::Applied(_)) { "" } else { refund };
             expect.push(format!("PAYMENT_OUTCOME_{refund}{} = {number};", screaming(&outcome)));
         }
-        assert_eq!(told, expect);
+        assert_eq!(documented, expect);
     }
 }

@@ -27,11 +27,11 @@ fn failures_have_exit_codes_and_next_steps() {
         (&["config", "validate", "--set", "raft.hartbeat=1ms"], 9, "unknown key raft.hartbeat in flag --set"),
         (&["config", "validate", "--config", "/no/such/file.toml"], 9, "cannot read /no/such/file.toml"),
     ];
-    for (args, code, told) in table {
+    for (args, code, message) in table {
         let output = stampede(args);
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {stderr}");
-        assert!(stderr.contains(told), "{args:?}: {stderr}");
+        assert!(stderr.contains(message), "{args:?}: {stderr}");
     }
 }
 

@@ -72,8 +72,8 @@ fn dashboards_are_listed_printed_and_written() {
 const EXPOSURE_MAX: f64 = 2.0;
 
 fn exposure(unit: &Path) -> Option<f64> {
-    let told = said(&output_of("systemd-analyze", &["security", "--offline=true", unit.to_str().unwrap()])?);
-    let (_, overall) = told.split_once("Overall exposure level for stampede.service: ")?;
+    let output = said(&output_of("systemd-analyze", &["security", "--offline=true", unit.to_str().unwrap()])?);
+    let (_, overall) = output.split_once("Overall exposure level for stampede.service: ")?;
     overall.split_whitespace().next()?.parse().ok()
 }
 
@@ -86,8 +86,8 @@ fn systemd_unit_is_valid_and_hardened() {
     let Some(checked) = output_of("systemd-analyze", &["verify", unit.to_str().unwrap()]) else { return };
     // Neither the binary nor its manual is installed here.
     let of_elsewhere = ["is not executable", "Command 'man "];
-    let told = said(&checked);
-    let others: Vec<&str> = told.lines().filter(|line| !of_elsewhere.iter().any(|known| line.contains(known))).collect();
+    let output = said(&checked);
+    let others: Vec<&str> = output.lines().filter(|line| !of_elsewhere.iter().any(|known| line.contains(known))).collect();
     assert_eq!(others, Vec::<&str>::new());
     let exposure = exposure(&unit).unwrap();
     assert!(exposure < EXPOSURE_MAX, "{exposure}");

@@ -112,12 +112,12 @@ async fn scan_detects_missing_or_changed_record() {
             "audit record 40 is corrupt: expected record 41 at this position",
         ),
     ];
-    for (change, told) in changes {
+    for (change, expected) in changes {
         let dir = tempfile::tempdir().unwrap();
         drop(ledger_in(dir.path(), 3, 60).await);
         in_the_database(dir.path(), change);
         let found = open_ledger(dir.path()).unwrap().scan().digest().unwrap_err().to_string();
-        assert!(found.starts_with(told), "{found}");
+        assert!(found.starts_with(expected), "{found}");
     }
 }
 
@@ -129,9 +129,9 @@ async fn gap_in_page_is_corruption() {
         [keys::audit(40), keys::audit(59)].iter().for_each(|key| database.delete(key).unwrap());
     });
     let view = open_ledger(dir.path()).unwrap().view();
-    let told = |result: Result<Vec<Vec<u8>>, StorageError>| result.unwrap_err().to_string();
-    assert_eq!(told(view.audit_page(0)), "audit trail is corrupt: the record of log index 40 is missing");
-    assert_eq!(told(view.audit_page(59)), "audit trail is corrupt: the record of log index 59 is missing");
+    let error_text = |result: Result<Vec<Vec<u8>>, StorageError>| result.unwrap_err().to_string();
+    assert_eq!(error_text(view.audit_page(0)), "audit trail is corrupt: the record of log index 40 is missing");
+    assert_eq!(error_text(view.audit_page(59)), "audit trail is corrupt: the record of log index 59 is missing");
     assert!(view.audit_page(60).unwrap().is_empty());
 }
 

@@ -40,13 +40,13 @@ fn directory_is_bound_to_node_and_cluster() {
 #[test]
 fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
-    for (format_version, told) in [
+    for (format_version, expected) in [
         (FORMAT_VERSION + 1, "has format 6, but this program supports only formats 3 to 5"),
         (2, "has format 2, but this program supports only formats 3 to 5"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();
-        assert!(refusal(DataDir::open(dir.path(), 1)).ends_with(told));
+        assert!(refusal(DataDir::open(dir.path(), 1)).ends_with(expected));
     }
     fs::write(dir.path().join("NODE"), [0xff; 7]).unwrap();
     assert!(refusal(DataDir::open(dir.path(), 1)).contains("is corrupt"));

@@ -132,7 +132,10 @@ async fn purge_reclaims_disk_space_without_further_writes() {
     let log = open(dir.path());
     write(&log, LogWrite::Purge { through: position(1_997) }).unwrap();
     let purged = std::time::Instant::now();
-    while log.figures().unwrap().tables_bytes > full_bytes / 4 {
+    // A table may be deleted after it is listed.
+    let tables_bytes =
+        || files_with(dir.path(), "sst").iter().flat_map(|table| table.metadata()).map(|it| it.len()).sum::<u64>();
+    while tables_bytes() > full_bytes / 4 {
         assert!(purged.elapsed().as_secs() < 30, "the table stays");
         std::thread::yield_now();
     }

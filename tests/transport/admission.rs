@@ -132,8 +132,8 @@ async fn many_small_batches_block_neither_payments_nor_orders() {
         let batch = v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(Command::RecordPayment(payment(number)))] };
         IssuanceServiceClient::new(busy.clone()).submit_batch(batch).await.unwrap().into_inner()
     };
-    for told in join_all((100..500).map(pay)).await {
-        assert!(matches!(told.results[0].result, Some(CommandResponse::RecordPayment(_))), "{told:?}");
+    for response in join_all((100..500).map(pay)).await {
+        assert!(matches!(response.results[0].result, Some(CommandResponse::RecordPayment(_))), "{response:?}");
     }
     node.client.place_order(order("AAA", 1)).await.unwrap();
     holding.shutdown().await;
@@ -189,8 +189,8 @@ async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
         .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })
         .await
     {
-        Ok(told) => {
-            matches!(&told.get_ref().results[0].result, Some(CommandResponse::Error(error)) if error.reason == "OVERLOADED")
+        Ok(response) => {
+            matches!(&response.get_ref().results[0].result, Some(CommandResponse::Error(error)) if error.reason == "OVERLOADED")
         }
         Err(status) => panic!("the batch should be admitted: {status:?}"),
     };

@@ -133,12 +133,15 @@ async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
 #[tokio::test]
 async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
     let (mut node, _) = start(false).await;
-    let told = |status, more| notice(ORDER, 20_000, status, more).to_string();
-    assert_eq!(midtrans(&node, told("settlement", json!({}))).await, recorded());
-    assert_eq!(midtrans(&node, told("partial_refund", json!({}))).await, answer(200, "reversed"));
+    let notification = |status, more| notice(ORDER, 20_000, status, more).to_string();
+    assert_eq!(midtrans(&node, notification("settlement", json!({}))).await, recorded());
+    assert_eq!(midtrans(&node, notification("partial_refund", json!({}))).await, answer(200, "reversed"));
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Reversed).get(), 1, "without an amount it needs an operator");
     for total in ["10000.00", "4000.00", "10000.00"] {
-        assert_eq!(midtrans(&node, told("partial_refund", json!({"refund_amount": total}))).await, answer(200, "reversed"));
+        assert_eq!(
+            midtrans(&node, notification("partial_refund", json!({"refund_amount": total}))).await,
+            answer(200, "reversed")
+        );
     }
     let order = node.client.get_order(GetOrderRequest { order_id: ORDER.to_owned(), ..Default::default() }).await.unwrap();
     let codes = order.into_inner().order.unwrap().serials.unwrap().codes;
@@ -148,7 +151,7 @@ async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
             status
         );
     }
-    assert_eq!(midtrans(&node, told("chargeback", json!({}))).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, notification("chargeback", json!({}))).await, answer(200, "reversed"));
     let refused = node.client.void_order(VoidOrderRequest { order_id: ORDER.to_owned() }).await.unwrap_err();
     assert_eq!(info(&refused).reason, "ORDER_VOIDED");
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
@@ -175,16 +178,16 @@ async fn payment_that_arrives_after_its_refund_leaves_no_valid_stamp() {
 async fn status_decides_a_reversal_and_its_amount() {
     let (mut node, charges) = start(true).await;
     let set = |status, more| charges.lock().unwrap().insert(ORDER.to_owned(), notice(ORDER, 20_000, status, more));
-    let told = |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();
+    let notification = |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();
     set("settlement", json!({}));
-    assert_eq!(midtrans(&node, told("settlement")).await, recorded());
-    assert_eq!(midtrans(&node, told("refund")).await, answer(422, "unknown"));
-    assert_eq!(midtrans(&node, told("cancel")).await, answer(200, "ignored"), "an earlier attempt");
+    assert_eq!(midtrans(&node, notification("settlement")).await, recorded());
+    assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
+    assert_eq!(midtrans(&node, notification("cancel")).await, answer(200, "ignored"), "an earlier attempt");
     set("partial_refund", json!({"refund_amount": "10000.00"}));
-    assert_eq!(midtrans(&node, told("refund")).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, notification("refund")).await, answer(200, "reversed"));
     assert_eq!(sums(&mut node).await, [10_000, 0, 0, 0, 10_000, 0]);
     set("cancel", json!({}));
-    assert_eq!(midtrans(&node, told("cancel")).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, notification("cancel")).await, answer(200, "reversed"));
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     node.stop().await;
 }

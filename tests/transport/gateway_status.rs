@@ -121,11 +121,11 @@ async fn confirmed_payment_is_recorded_once_with_the_active_key() {
 #[tokio::test]
 async fn capture_arriving_after_its_cancel_issues_nothing() {
     let (mut node, _asked) = start(status("cancel", "200")).await;
-    let told = |status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", status);
-    assert_eq!(midtrans(&node, told("cancel")).await, reversed());
-    assert_eq!(midtrans(&node, told("capture")).await, reversed());
+    let notification = |status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", status);
+    assert_eq!(midtrans(&node, notification("cancel")).await, reversed());
+    assert_eq!(midtrans(&node, notification("capture")).await, reversed());
     // Its signature fits this word, too.
-    assert_eq!(midtrans(&node, told("settlement")).await, reversed());
+    assert_eq!(midtrans(&node, notification("settlement")).await, reversed());
     assert!(!is_recorded(&mut node).await);
     node.stop().await;
 }
@@ -133,18 +133,18 @@ async fn capture_arriving_after_its_cancel_issues_nothing() {
 #[tokio::test]
 async fn unconfirmed_notification_pays_nothing() {
     let (mut node, asked) = start(status("authorize", "200")).await;
-    let told = || paid(ORDER, "20000.00");
+    let notification = || paid(ORDER, "20000.00");
     let mut other_amount = status("settlement", "200");
     if let MockResponse::Status(status) = &mut other_amount {
         status["gross_amount"] = json!("10000.00");
     }
     for says in [status("authorize", "200"), status("pending", "201"), other_amount, MockResponse::Status(code("404"))] {
         *asked.says.lock().unwrap() = says;
-        assert_eq!(midtrans(&node, told()).await, (422, "unknown".to_owned()), "it is resent and needs review");
+        assert_eq!(midtrans(&node, notification()).await, (422, "unknown".to_owned()), "it is resent and needs review");
     }
     assert!(!is_recorded(&mut node).await);
     *asked.says.lock().unwrap() = status("settlement", "200");
-    assert_eq!(midtrans(&node, told()).await, recorded(), "it is paid by now");
+    assert_eq!(midtrans(&node, notification()).await, recorded(), "it is paid by now");
     node.stop().await;
 }
 

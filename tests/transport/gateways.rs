@@ -365,9 +365,9 @@ async fn partial_request_yields_503_and_is_not_logged() {
     let mut stream = TcpStream::connect(&node.webhook_address).await.unwrap();
     let half = "POST /v1/webhooks/xendit HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{";
     stream.write_all(half.as_bytes()).await.unwrap();
-    let mut told = [0; 12];
-    stream.read_exact(&mut told).await.unwrap();
-    assert_eq!(&told, b"HTTP/1.1 503");
+    let mut status_line = [0; 12];
+    stream.read_exact(&mut status_line).await.unwrap();
+    assert_eq!(&status_line, b"HTTP/1.1 503");
     let is_of_nobody = |line: &Value| line["outcome"] == "unavailable" && line["payment"].is_null();
     assert!(!log.notices().iter().any(is_of_nobody));
     assert_eq!(node.notices.of(Source::Xendit, Outcome::Unavailable).get(), 1);
@@ -387,26 +387,26 @@ async fn reused_id_with_different_amount_is_a_conflict() {
 async fn response_carries_receipt_or_error_info() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
-    let mut told = Vec::new();
+    let mut body = Vec::new();
     for amount in ["20000.00", "20000.00", "30000.00"] {
         let answer = send(&node, "midtrans", "", paid(ORDER, amount)).await;
-        told.push(serde_json::from_slice::<Value>(answer.body()).unwrap());
+        body.push(serde_json::from_slice::<Value>(answer.body()).unwrap());
     }
     let receipt = payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().recorded.unwrap();
-    for (told, replayed) in told.iter().zip([false, true]) {
-        let told = &told["payment"];
-        assert_eq!((&told["outcome"], &told["replayed"]), (&json!("PAYMENT_OUTCOME_APPLIED"), &json!(replayed)));
-        assert_eq!((&told["log_index"], &told["offset"]), (&json!(receipt.log_index), &json!(receipt.offset)));
+    for (body, replayed) in body.iter().zip([false, true]) {
+        let body = &body["payment"];
+        assert_eq!((&body["outcome"], &body["replayed"]), (&json!("PAYMENT_OUTCOME_APPLIED"), &json!(replayed)));
+        assert_eq!((&body["log_index"], &body["offset"]), (&json!(receipt.log_index), &json!(receipt.offset)));
     }
-    let error = &told[2]["error"];
+    let error = &body[2]["error"];
     assert_eq!((&error["reason"], &error["domain"]), (&json!("PAYMENT_ID_REUSED"), &json!("stampede")));
     assert_eq!((&error["metadata"]["effect"], &error["metadata"]["field"]), (&json!("none"), &json!("amount_idr")));
     node.stop().await;
 
     let lonely = start().await;
     let answer = send(&lonely, "midtrans", "", paid(ORDER, "20000.00")).await;
-    let told: Value = serde_json::from_slice(answer.body()).unwrap();
-    assert_eq!((&told["error"]["reason"], &told["error"]["metadata"]["effect"]), (&json!("NO_LEADER"), &json!("retry")));
+    let body: Value = serde_json::from_slice(answer.body()).unwrap();
+    assert_eq!((&body["error"]["reason"], &body["error"]["metadata"]["effect"]), (&json!("NO_LEADER"), &json!("retry")));
 }
 
 #[tokio::test]
@@ -424,11 +424,11 @@ async fn unconfigured_gateway_yields_404() {
 #[tokio::test]
 async fn authentic_notification_without_effect_reports_why() {
     let node = start_with_series().await;
-    let told_of = |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
+    let notification = |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
     for (body, status, outcome) in [
-        (told_of("cancel"), 200, "reversed"),
-        (told_of("a_word_of_next_year"), 422, "unknown"),
-        (told_of("expire"), 200, "ignored"),
+        (notification("cancel"), 200, "reversed"),
+        (notification("a_word_of_next_year"), 422, "unknown"),
+        (notification("expire"), 200, "ignored"),
         (paid(ORDER, "20000.50"), 400, "unusable"),
     ] {
         assert_eq!(midtrans(&node, body).await, (status, outcome.to_owned()));
@@ -467,10 +467,10 @@ async fn saved_notifications_can_be_replayed() {
     place(&mut node, ORDER).await;
     let genuine = paid(ORDER, "20000.00");
     let forged = genuine.replace("20000.00", "90000.00");
-    let (code, told) = replay(&node, &[("midtrans", &genuine), ("midtrans", &forged)]).await;
-    assert_eq!((code, &told[0]["outcome"], &told[1]["status"]), (12, &json!("recorded"), &json!(401)), "{told}");
-    let (code, told) = replay(&node, &[("midtrans", &genuine)]).await;
-    assert_eq!((code, &told[0]["outcome"]), (0, &json!("replayed")), "{told}");
+    let (code, rows) = replay(&node, &[("midtrans", &genuine), ("midtrans", &forged)]).await;
+    assert_eq!((code, &rows[0]["outcome"], &rows[1]["status"]), (12, &json!("recorded"), &json!(401)), "{rows}");
+    let (code, rows) = replay(&node, &[("midtrans", &genuine)]).await;
+    assert_eq!((code, &rows[0]["outcome"]), (0, &json!("replayed")), "{rows}");
     let pending = json!({ "id": "inv-1", "external_id": ORDER, "status": "PENDING" }).to_string();
     assert_eq!(replay(&node, &[("xendit", &pending)]).await.0, 0, "nothing was paid");
     assert_eq!(replay(&node, &[("xendit", "{}")]).await.0, 12, "it needs review");
@@ -492,8 +492,8 @@ async fn replay_rejects_invalid_request_without_showing_secrets() {
         // The port is closed, so an attempt to send would fail with a different error.
         command.args(["webhook", "replay", "--webhook", "127.0.0.1:1"]).arg(file.path());
         let output = command.kill_on_drop(true).output().await.unwrap();
-        let told = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(2), "{told}");
-        assert!(told.contains("line 1") && told.contains(named) && !told.contains("hush"), "{told}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(stderr.contains("line 1") && stderr.contains(named) && !stderr.contains("hush"), "{stderr}");
     }
 }

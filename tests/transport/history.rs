@@ -225,8 +225,8 @@ async fn export_replays_to_the_reported_state() {
         assert_eq!(replay.feed(&answer.record).unwrap().position.index, answer.log_index);
     }
     let status = node.status_when(|_| true).await;
-    let told = (status.applied_index, status.digest, status.audit_head);
+    let reported = (status.applied_index, status.digest, status.audit_head);
     let meta = replay.meta();
-    assert_eq!(told, (meta.applied.unwrap().index, meta.digest.to_string(), meta.audit_head.to_string()));
+    assert_eq!(reported, (meta.applied.unwrap().index, meta.digest.to_string(), meta.audit_head.to_string()));
     assert_eq!(replay.violations(), []);
 }

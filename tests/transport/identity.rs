@@ -95,8 +95,8 @@ async fn identify_reports_cluster_to_configured_members() {
     assert_eq!(info(&identify(&node, "9", "1").await.unwrap_err()).reason, "OTHER_CLUSTER");
     assert_eq!(info(&identify(&node, "2", "3").await.unwrap_err()).reason, "PEER_REFUSED");
     join(&node, "cluster-x", "2").await.unwrap();
-    let told = identify(&node, "3", "1").await.unwrap();
-    assert_eq!((told.cluster_id.as_str(), told.cluster_name.as_str(), told.made), ("cluster-x", "other", false));
+    let response = identify(&node, "3", "1").await.unwrap();
+    assert_eq!((response.cluster_id.as_str(), response.cluster_name.as_str(), response.made), ("cluster-x", "other", false));
     node.admin.init(InitRequest { cluster_name: "other".to_owned() }).await.unwrap();
     node.status_when(|status| status.role() == NodeRole::Leader).await;
     assert!(identify(&node, "2", "1").await.unwrap().made);
@@ -114,8 +114,8 @@ async fn failure_to_save_identity_stops_the_node() {
     for status in [joined, made] {
         assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("STORAGE_FAILED", "unknown"));
     }
-    let told = node.take_storage_errors();
-    assert!(matches!(told.as_slice(), [StorageError::Io { .. }, StorageError::Io { .. }]), "{told:?}");
+    let errors = node.take_storage_errors();
+    assert!(matches!(errors.as_slice(), [StorageError::Io { .. }, StorageError::Io { .. }]), "{errors:?}");
     node.stop().await;
 }
 

@@ -175,8 +175,8 @@ fn issues(quantity: u32) -> impl Fn(&[Command]) -> Result<Submitted, SubmitError
 async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Sender<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let (stop, stop_told) = watch::channel(false);
-    let signals = Signals { serving: watch::channel(true).1, stop: stop_told };
+    let (stop, stop_receiver) = watch::channel(false);
+    let signals = Signals { serving: watch::channel(true).1, stop: stop_receiver };
     let handler = Handler::start(node, key(), Arc::new(|_| ())).unwrap();
     tokio::spawn(serve_client(listener, handler, CallMetrics::new(), signals));
     (IssuanceServiceClient::new(channel(&address).await), stop)
@@ -282,8 +282,8 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
     tokio::spawn(serve_webhooks(listener, handler, gateways, Arc::default(), stop));
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
-        let told = status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
-        assert_eq!(told, (answer.0, answer.1.to_owned()), "{order}");
+        let response = status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
+        assert_eq!(response, (answer.0, answer.1.to_owned()), "{order}");
     }
 }
 

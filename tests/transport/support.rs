@@ -106,9 +106,9 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let (client_address, admin_address, peer_address) = (address(&client), address(&admin), address(&peer));
 
     let calls = CallMetrics::new();
-    let (serving, serving_told) = watch::channel(true);
-    let (stop, stop_told) = watch::channel(false);
-    let signals = Signals { serving: serving_told, stop: stop_told };
+    let (serving, serving_receiver) = watch::channel(true);
+    let (stop, stop_receiver) = watch::channel(false);
+    let signals = Signals { serving: serving_receiver, stop: stop_receiver };
     let storage_errors = Arc::new(Mutex::new(Vec::new()));
     let seen = storage_errors.clone();
     let on_storage_error: OnStorageError = Arc::new(move |error| seen.lock().unwrap().push(error.clone()));

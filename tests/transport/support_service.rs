@@ -31,9 +31,9 @@ async fn log_filter_is_set_for_one_second_to_one_day() {
         ("debug", -1, "for_ms must be 1000 to 86400000, is -1"),
         ("loud", 1_000, "filter is no level"),
     ];
-    for (filter, for_ms, told) in table {
+    for (filter, for_ms, expected) in table {
         let refused = set(&node, filter, for_ms).await.unwrap_err();
-        assert_eq!((refused.code(), refused.message()), (Code::InvalidArgument, told));
+        assert_eq!((refused.code(), refused.message()), (Code::InvalidArgument, expected));
         assert_eq!(info(&refused).reason, "INVALID_FIELD");
     }
     let level = support(&node).await.get_log_level(GetLogLevelRequest {}).await.unwrap().into_inner().level.unwrap();

@@ -116,11 +116,11 @@ mod tests {
     /// no response.
     fn round(found: &mut Findings, log_index: u64, held: &str) {
         let digest = |letter: char| StateDigest([u64::from(letter), 0, 0, 0]);
-        let told = (1..).zip(held.chars()).filter(|(_, letter)| *letter != ' ');
+        let reported = (1..).zip(held.chars()).filter(|(_, letter)| *letter != ' ');
         found.record_round(
             log_index,
             &(1..).take(held.len()).collect(),
-            &told.map(|(node, letter)| (node, digest(letter))).collect(),
+            &reported.map(|(node, letter)| (node, digest(letter))).collect(),
         );
     }
 

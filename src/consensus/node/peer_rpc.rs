@@ -56,7 +56,7 @@ where
         let invalid = Arc::new(Mutex::new(None));
         let found = invalid.clone();
         // The first invalid message ends the stream: continuing would skip its entries.
-        let told = self.inner.low_disks.clone();
+        let low_disks = self.inner.low_disks.clone();
         let unanswered_ms = Arc::new(AtomicU64::new(0));
         let last_unanswered_ms = unanswered_ms.clone();
         // Use the first request's match index: a later one may be newer than the response that it
@@ -70,7 +70,7 @@ where
             let refuses_new_orders = request.refuses_new_orders;
             let request = wire::append_from_wire::<RT>(request);
             if let Ok(request) = &request {
-                told.record_decision(request.vote.leader_id.term, refuses_new_orders);
+                low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
             }
             let raises = request.as_ref().ok().and_then(raised_level).map(|level| (node.clone(), level));
             async move {

@@ -16,8 +16,8 @@ pub(crate) fn local_refunds<V: LedgerView>(view: &V, commands: &[Command]) -> Ve
 
 pub(crate) fn override_replies(mut submitted: Submitted, refunds: Vec<Option<PaymentOutcome>>) -> Submitted {
     for (reply, refund) in submitted.replies.iter_mut().zip(refunds) {
-        if let (Outcome::PaymentRecorded(told), Some(refund)) = (&mut reply.outcome, refund) {
-            *told = refund;
+        if let (Outcome::PaymentRecorded(outcome), Some(refund)) = (&mut reply.outcome, refund) {
+            *outcome = refund;
         }
     }
     submitted

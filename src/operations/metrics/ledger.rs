@@ -5,8 +5,8 @@ use std::fmt;
 use super::LedgerStats;
 use super::page::Page;
 
-pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
-    let (totals, payments) = (&figures.totals, &figures.totals.payments);
+pub(super) fn encode(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
+    let (totals, payments) = (&stats.totals, &stats.totals.payments);
     page.gauges(
         "stampede_orders",
         "Orders by state",
@@ -31,7 +31,7 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result 
             ([("outcome", "refund_due_no_stock")], payments.no_stock),
         ],
     )?;
-    encode_money(page, figures)?;
+    encode_money(page, stats)?;
     page.gauge(
         "stampede_paid_not_issued_orders",
         "Paid orders without stamps: applied payments minus issued and voided orders; 0 by design",
@@ -43,12 +43,12 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result 
         super::page::as_f64(totals.ledger_time.0) / 1e3,
     )?;
     page.counter("stampede_documents_stamped", "Stamps put on documents", totals.stampings)?;
-    encode_series(page, figures)
+    encode_series(page, stats)
 }
 
-fn encode_money(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
-    let totals = &figures.totals;
-    let due = || figures.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
+fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
+    let totals = &stats.totals;
+    let due = || stats.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
     page.gauges(
         "stampede_refunds_due_orders",
         "Payments with a refund due, by reason",
@@ -59,7 +59,7 @@ fn encode_money(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
         "Amount of the refunds due, by reason",
         due().map(|(labels, due)| (labels, u64::try_from(due.amount_idr).unwrap_or(u64::MAX))),
     )?;
-    let oldest = figures.oldest_refund_due_at.map_or(0, |due_at| totals.ledger_time.0.saturating_sub(due_at.0));
+    let oldest = stats.oldest_refund_due_at.map_or(0, |due_at| totals.ledger_time.0.saturating_sub(due_at.0));
     page.gauge(
         "stampede_oldest_refund_due_age_seconds",
         "Age of the oldest refund due, in ledger time; 0 if none is due",
@@ -89,8 +89,8 @@ fn encode_money(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
     page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
 }
 
-fn encode_series(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
-    let all = || figures.series.iter().map(|series| ([("series", series.code.as_str())], series));
+fn encode_series(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
+    let all = || stats.series.iter().map(|series| ([("series", series.code.as_str())], series));
     page.counters(
         "stampede_serials_issued",
         "Stamps issued, including those voided since",

@@ -114,13 +114,13 @@ impl<O: Observed> Metrics<O> {
     /// The ledger could not be read, which is also reported to the node, or a value cannot be written as text.
     pub fn render(self: &Arc<Self>) -> Result<String, String> {
         let begun = Instant::now();
-        let figures = self.observed.ledger().map_err(|error| {
+        let stats = self.observed.ledger().map_err(|error| {
             (self.on_storage_error)(&error);
             error.to_string()
         })?;
         let status = self.observed.status();
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, figures, names: (self.names)() }));
+        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, stats, names: (self.names)() }));
         let mut page = String::new();
         text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
         self.scrape_us.record_us(begun.elapsed());
@@ -137,13 +137,13 @@ impl<O: Observed> Metrics<O> {
 struct Scrape<O> {
     metrics: Arc<Metrics<O>>,
     status: NodeStatus,
-    figures: LedgerStats,
+    stats: LedgerStats,
     names: NodeLabels,
 }
 
 impl<O> fmt::Debug for Scrape<O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Moment").field("status", &self.status).finish_non_exhaustive()
+        f.debug_struct("Scrape").field("status", &self.status).finish_non_exhaustive()
     }
 }
 
@@ -151,7 +151,7 @@ impl<O: Observed> Collector for Scrape<O> {
     fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
         let mut page = Page::new(encoder);
         self.encode_identity(&mut page)?;
-        ledger::encode(&mut page, &self.figures)?;
+        ledger::encode(&mut page, &self.stats)?;
         let observed = &self.metrics.observed;
         consensus::encode_state(&mut page, &self.status, observed.unheard_voters(), &self.metrics.seen)?;
         consensus::encode_members(&mut page, &self.status, &self.metrics.seen)?;

@@ -7,8 +7,8 @@ use crate::operations::peer_watch::Findings;
 use crate::transport::peers::PeerMetrics;
 
 /// `peers` with their names as labels.
-pub(super) fn encode(page: &mut Page<'_>, peers: &[(u64, String)], figures: &PeerMetrics) -> fmt::Result {
-    let peers: Vec<_> = peers.iter().map(|(node_id, name)| (("peer", name.as_str()), figures.of(*node_id))).collect();
+pub(super) fn encode(page: &mut Page<'_>, peers: &[(u64, String)], metrics: &PeerMetrics) -> fmt::Result {
+    let peers: Vec<_> = peers.iter().map(|(node_id, name)| (("peer", name.as_str()), metrics.of(*node_id))).collect();
     let ended =
         peers.iter().flat_map(|(peer, calls)| calls.outcomes().map(|(outcome, count)| ([*peer, ("outcome", outcome)], count)));
     page.counters(

@@ -25,8 +25,8 @@ pub(super) fn encode_disk<O>(page: &mut Page<'_>, metrics: &Metrics<O>, status: 
     )
 }
 
-pub(super) fn encode(page: &mut Page<'_>, figures: &StorageStatsCache) -> fmt::Result {
-    let last = figures.last();
+pub(super) fn encode(page: &mut Page<'_>, stats: &StorageStatsCache) -> fmt::Result {
+    let last = stats.last();
     page.gauge(
         "stampede_storage_asked_timestamp_seconds",
         "Unix time of the last successful sample of storage statistics; 0 if there is none",
@@ -67,6 +67,6 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &StorageStatsCache) -> fmt::R
     page.counters(
         "stampede_invariant_violations",
         "Checks of the ledger's totals, run every 10 s, that found a violation",
-        figures.violations().map(|(found, count)| ([("invariant", found.name())], count)),
+        stats.violations().map(|(found, count)| ([("invariant", found.name())], count)),
     )
 }

@@ -61,11 +61,11 @@ fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorage
 #[test]
 fn unreadable_ledger_is_reported_to_the_node() {
     let damaged = StorageError::Corrupt { what: "a series".to_owned(), cause: "bytes".to_owned() };
-    let told = Arc::new(parking_lot::Mutex::new(None));
-    let tell = told.clone();
-    let rendered = render(Err(damaged.clone()), Arc::new(move |error| *tell.lock() = Some(error.clone())));
+    let reported = Arc::new(parking_lot::Mutex::new(None));
+    let report = reported.clone();
+    let rendered = render(Err(damaged.clone()), Arc::new(move |error| *report.lock() = Some(error.clone())));
     assert!(rendered.is_err());
-    assert_eq!(*told.lock(), Some(damaged));
+    assert_eq!(*reported.lock(), Some(damaged));
 }
 
 /// Lines of a metric with their values, without the name.
@@ -296,9 +296,9 @@ fn labels(page: &str, name: &str) -> String {
             }
         }
     }
-    let told = known.into_iter().filter(|(label, _)| label != "le").map(|(label, values)| {
+    let descriptions = known.into_iter().filter(|(label, _)| label != "le").map(|(label, values)| {
         let is_open = OPEN.contains(&label.as_str()) || values.len() > VALUES_MAX;
         if is_open { format!("`{label}`") } else { format!("`{label}`: {}", values.join(" ")) }
     });
-    told.collect::<Vec<_>>().join("; ")
+    descriptions.collect::<Vec<_>>().join("; ")
 }

@@ -384,9 +384,9 @@ impl RunningNode {
             let sums = view.totals().and_then(|totals| Ok((totals, view.all_series()?)));
             let (totals, series) = sums.inspect_err(|error| on_storage_error(error))?;
             Ok(StorageSample {
-                disk: data.disk_figures()?,
-                log: log.figures()?,
-                ledger: ledger.figures()?,
+                disk: data.disk_stats()?,
+                log: log.stats()?,
+                ledger: ledger.stats()?,
                 contradictions: contradictions(&totals, &series),
                 ..StorageSample::default()
             })

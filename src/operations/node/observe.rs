@@ -70,7 +70,7 @@ pub(super) fn node_metrics(
         }),
         calls,
         notices,
-        peers: running.peers.figures(),
+        peers: running.peers.metrics(),
         runtimes: Runtimes::new(&Handle::current(), clients),
         log_times: running.log.times(),
         figures: Arc::default(),

@@ -248,7 +248,7 @@ fn watch_disk_space(
     closed: watch::Receiver<bool>,
 ) -> impl Future<Output = ()> + Send + use<> {
     let (node, data) = (running.node.clone(), running.data.clone());
-    let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_figures(), move |is_low| node.set_disk_low(is_low));
+    let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
     async {
         tokio::select! {
             () = watching => {}
@@ -277,7 +277,7 @@ fn watch_peers(
 
 /// Refreshes the storage statistics. A hung disk blocks only this task.
 async fn watch_storage_stats(
-    figures: Arc<StorageStatsCache>,
+    stats: Arc<StorageStatsCache>,
     ask: impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + 'static,
     closed: watch::Receiver<bool>,
 ) {
@@ -290,7 +290,7 @@ async fn watch_storage_stats(
             let ask = ask.clone();
             // A panic was reported where it happened.
             if let Ok(answer) = tokio::task::spawn_blocking(move || ask()).await {
-                figures.take(answer);
+                stats.take(answer);
             }
         }
     };

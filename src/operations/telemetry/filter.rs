@@ -151,8 +151,8 @@ mod tests {
             ("info,open raft=debug", "\"open raft\" is not a library name: use only a-z 0-9 _ and :"),
             ("info,openraft=", "\"\" is not a log level: expected one of off, error, warn, info, debug, trace"),
         ];
-        for (text, told) in table {
-            assert_eq!(text.parse::<LogFilter>().unwrap_err(), told);
+        for (text, expected) in table {
+            assert_eq!(text.parse::<LogFilter>().unwrap_err(), expected);
         }
         let long = "x".repeat(limits::LOG_FILTER_CHARS_MAX + 1);
         assert_eq!(long.parse::<LogFilter>().unwrap_err(), "has 257 characters, but at most 256 are allowed");

@@ -158,7 +158,7 @@ impl RocksLedger {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub fn figures(&self) -> Result<StoreStats, StorageError> {
+    pub(crate) fn stats(&self) -> Result<StoreStats, StorageError> {
         let state = self.shared.published.load_full();
         // The write buffers take the place of memtables.
         let buffers = &state.layers.buffers;

@@ -125,7 +125,7 @@ impl RocksLog {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub fn figures(&self) -> Result<StoreStats, StorageError> {
+    pub(crate) fn stats(&self) -> Result<StoreStats, StorageError> {
         StoreStats::of(&self.shared.db)
     }
 

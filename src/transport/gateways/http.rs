@@ -368,9 +368,9 @@ mod tests {
     async fn answer(address: &str, sent: &str) -> String {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(sent.as_bytes()).await.unwrap();
-        let mut told = String::new();
-        tokio::time::timeout(LONG, stream.read_to_string(&mut told)).await.unwrap().unwrap();
-        told
+        let mut response = String::new();
+        tokio::time::timeout(LONG, stream.read_to_string(&mut response)).await.unwrap().unwrap();
+        response
     }
 
     fn notice() -> String {
@@ -422,11 +422,11 @@ mod tests {
         let mut permits: Vec<_> = std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
         assert_eq!(permits.len(), limits::WEBHOOKS_IN_FLIGHT_MAX);
 
-        let told = answer(&address, &notice()).await;
-        assert!(told.starts_with("HTTP/1.1 503 ") && told.contains("retry-after: 1"), "{told}");
-        let told: serde_json::Value = serde_json::from_str(told.split_once("\r\n\r\n").unwrap().1).unwrap();
-        let error = &told["error"];
-        assert_eq!((&error["reason"], &error["metadata"]["effect"]), (&"OVERLOADED".into(), &"retry".into()), "{told}");
+        let response = answer(&address, &notice()).await;
+        assert!(response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"), "{response}");
+        let response: serde_json::Value = serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap();
+        let error = &response["error"];
+        assert_eq!((&error["reason"], &error["metadata"]["effect"]), (&"OVERLOADED".into(), &"retry".into()), "{response}");
         assert_eq!(metrics.turned_away.get(), 1);
         assert_eq!(orders_shed(&handler).await, [true; 3]);
 
@@ -450,7 +450,7 @@ mod tests {
         };
         let (_port, stop) = watch::channel(false);
         tokio::spawn(connections::serve(listener, Router::new().fallback(take), bounds, Arc::default(), stop));
-        let told = answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;
-        assert!(told.starts_with("HTTP/1.1 503 ") && told.contains("retry-after: 1"), "{told}");
+        let response = answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;
+        assert!(response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"), "{response}");
     }
 }

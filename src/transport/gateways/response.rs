@@ -40,20 +40,20 @@ impl WebhookResponse {
             PaymentOutcome::Applied(_) => Outcome::Recorded,
             _ => Outcome::RefundDue,
         };
-        let told = json!({
+        let details = json!({
             "outcome": wire::payment_outcome(payment).as_str_name(),
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
         let name = wire::payment_outcome(payment).as_str_name().trim_start_matches("PAYMENT_OUTCOME_REFUND_DUE_");
         let why = (outcome == Outcome::RefundDue).then(|| format!("no stamps were issued: {}", name.to_ascii_lowercase()));
-        Self { extra: Some(("payment", told)), ..Self::new(outcome, why) }
+        Self { extra: Some(("payment", details)), ..Self::new(outcome, why) }
     }
 
     /// Builds the response for a reversal that is in the ledger.
     pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply, term: u64) -> Self {
         let ReversedPayment { payment, order, reversal } = reversed;
         let [amount, refund_part, loss] = [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
-        let told = json!({
+        let details = json!({
             "kind": reversal.kind.name(), "amount_idr": amount, "refund_part_idr": refund_part,
             "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
@@ -62,7 +62,7 @@ impl WebhookResponse {
         let void = if stamps == 1 { "1 stamp is void".to_owned() } else { format!("{stamps} stamps are void") };
         let what = format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is lost");
         let about = NotificationIds { payment: Some(payment.clone()), order: Some(*order), transaction: None };
-        Self { about, extra: Some(("reversal", told)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
+        Self { about, extra: Some(("reversal", details)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
     }
 
     /// Adds the ids that the response does not have yet.
@@ -75,14 +75,14 @@ impl WebhookResponse {
     /// the gateway. No other id from the notification is logged.
     pub(super) fn log(&self, gateway: &str) {
         let outcome = self.outcome.name();
-        let told = self.message.as_deref().unwrap_or_default();
+        let message = self.message.as_deref().unwrap_or_default();
         match (self.outcome, self.about == NotificationIds::default()) {
             (Outcome::Recorded | Outcome::Replayed | Outcome::Ignored, _) => {}
             // Any sender can cause these, including by a partial request. The metric counts them,
             // and debug level keeps them from flooding the log.
             (Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured, _)
             | (Outcome::Unavailable, true) => {
-                tracing::debug!(event = "webhook_notice", gateway, outcome, "webhook notification: {told}");
+                tracing::debug!(event = "webhook_notice", gateway, outcome, "webhook notification: {message}");
             }
             _ => {
                 let NotificationIds { payment, order, transaction } = &self.about;
@@ -93,7 +93,7 @@ impl WebhookResponse {
                     payment = payment.as_ref().map(tracing::field::display),
                     order = order.as_ref().map(tracing::field::display),
                     transaction = transaction.as_ref().map(tracing::field::display),
-                    "webhook notification: {told}"
+                    "webhook notification: {message}"
                 );
             }
         }

@@ -51,7 +51,7 @@ pub struct GrpcPeers {
     /// Overrides by node id, and by the address in the log for a node that replaces a member at
     /// that address under a new id.
     dial: DialOverrides,
-    figures: Arc<PeerMetrics>,
+    metrics: Arc<PeerMetrics>,
     /// Scales the connections' timeouts.
     heartbeat: Duration,
     snapshot_bytes_per_second: u64,
@@ -73,7 +73,7 @@ impl DialOverrides {
 impl GrpcPeers {
     #[must_use]
     pub fn new(identity: ClusterIdentity, dial: DialOverrides) -> Self {
-        Self { identity, dial, figures: Arc::default(), heartbeat: Duration::ZERO, snapshot_bytes_per_second: 0 }
+        Self { identity, dial, metrics: Arc::default(), heartbeat: Duration::ZERO, snapshot_bytes_per_second: 0 }
     }
 
     /// Limits the rate of each snapshot transfer.
@@ -95,8 +95,8 @@ impl GrpcPeers {
     }
 
     #[must_use]
-    pub fn figures(&self) -> Arc<PeerMetrics> {
-        self.figures.clone()
+    pub(crate) fn metrics(&self) -> Arc<PeerMetrics> {
+        self.metrics.clone()
     }
 }
 
@@ -105,7 +105,7 @@ impl Peers for GrpcPeers {
 
     fn link(&self, node_id: u64, peer_address: &str) -> GrpcPeerLink {
         let link = GrpcPeerLink::scaled(&self.identity, node_id, self.dial.address(node_id, peer_address), self.heartbeat);
-        GrpcPeerLink { calls: self.figures.of(node_id), snapshot_bytes_per_second: self.snapshot_bytes_per_second, ..link }
+        GrpcPeerLink { calls: self.metrics.of(node_id), snapshot_bytes_per_second: self.snapshot_bytes_per_second, ..link }
     }
 
     fn moved_to(&self, node_id: u64) -> Option<String> {
@@ -412,9 +412,9 @@ mod tests {
     #[test]
     fn only_our_own_errors_count_as_refused() {
         for reason in Reason::ALL.iter().copied() {
-            let told = link_error(&Failure::new(reason, "why").status());
-            let is_refused = told == LinkError::Refused("why".to_owned());
-            assert_eq!(is_refused, reason.effect() == Effect::None, "{reason:?}: {told:?}");
+            let error = link_error(&Failure::new(reason, "why").status());
+            let is_refused = error == LinkError::Refused("why".to_owned());
+            assert_eq!(is_refused, reason.effect() == Effect::None, "{reason:?}: {error:?}");
         }
         assert!(matches!(link_error(&Status::unimplemented("older")), LinkError::Refused(_)));
         for code in [Code::Unavailable, Code::Cancelled, Code::Internal, Code::FailedPrecondition, Code::PermissionDenied] {

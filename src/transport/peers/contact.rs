@@ -79,7 +79,7 @@ pub async fn request_admission(
         // members.
         let mut of_another = Vec::new();
         for address in std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses) {
-            let told = match GrpcPeerLink::admit(address, dialer, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
+            let problem = match GrpcPeerLink::admit(address, dialer, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
                 Ok(answer) => match answer.result {
                     Some(admit_response::Result::Admitted(admitted)) if admitted.node_id > 0 => return Ok(admitted),
                     Some(admit_response::Result::AskLeader(ask)) => {
@@ -102,7 +102,7 @@ pub async fn request_admission(
                 }
                 Err(status) => status.message().to_owned(),
             };
-            said = format!("{address}: {told}");
+            said = format!("{address}: {problem}");
             if repeats.is_new(&said) {
                 tracing::info!(event = "waiting_for_admission", "not a member yet: {said}");
             }
@@ -261,19 +261,19 @@ impl ConfiguredMembers {
         let mut found = ClusterMatch::Unknown;
         for (node_id, address) in self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id) {
             let link = GrpcPeerLink::new(identity, *node_id, self.dial.address(*node_id, address));
-            let Ok(told) = link.identify(limits::PEER_CONNECT_TIMEOUT).await else { continue };
-            if told.cluster_id == ours.cluster_id {
+            let Ok(peer) = link.identify(limits::PEER_CONNECT_TIMEOUT).await else { continue };
+            if peer.cluster_id == ours.cluster_id {
                 return ClusterMatch::Same;
             }
-            if told.made {
+            if peer.made {
                 found = ClusterMatch::Different(format!(
                     "the data directory {} belongs to cluster {} ({}), but the configured node {node_id} at {address} belongs \
                      to cluster {} ({}): give this node its own directory, or correct that address",
                     identity.data().path().display(),
                     ours.cluster_id,
                     ours.cluster_name,
-                    told.cluster_id,
-                    told.cluster_name
+                    peer.cluster_id,
+                    peer.cluster_name
                 ));
             }
         }

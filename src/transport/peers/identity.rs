@@ -152,9 +152,9 @@ impl ClusterIdentity {
     /// Completes when a member reports that this node can never take part again.
     pub async fn banned(&self) -> Ban {
         let mut banned = self.banned.subscribe();
-        let told = banned.wait_for(Option::is_some).await.ok().and_then(|told| told.clone());
+        let ban = banned.wait_for(Option::is_some).await.ok().and_then(|ban| ban.clone());
         // `self` owns the sender, so the channel cannot close.
-        told.unwrap_or_else(|| unreachable!("the ban channel closed while its sender was alive"))
+        ban.unwrap_or_else(|| unreachable!("the ban channel closed while its sender was alive"))
     }
 
     /// Bans this node if a member's response says so.

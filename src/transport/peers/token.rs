@@ -47,8 +47,8 @@ mod tests {
         let text = encode(&token());
         assert_eq!(parse(&format!(" {text}\n")), Ok(token()));
         for bad in ["", "stampede2-00", "stampede1-0", "stampede1-zz", &text[..text.len() - 2], "stampede1-"] {
-            let told = parse(bad).expect_err(bad);
-            assert!(!told.contains("0202"), "{told}");
+            let message = parse(bad).expect_err(bad);
+            assert!(!message.contains("0202"), "{message}");
         }
     }
 }

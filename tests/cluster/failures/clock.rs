@@ -121,9 +121,9 @@ fn exercise_node(cluster: &Cluster) -> Vec<(&'static str, String)> {
 /// one.
 fn assert_all_within(said: &[(&str, String)], expected: &Range<i64>, speakers: &[&str]) {
     for (who, text) in said {
-        let moments = timestamps(text);
-        assert!(!(moments.is_empty() && speakers.contains(who)), "{who} has no timestamp: {text}");
-        for (line, ms) in moments {
+        let times = timestamps(text);
+        assert!(!(times.is_empty() && speakers.contains(who)), "{who} has no timestamp: {text}");
+        for (line, ms) in times {
             let off_s = (ms - expected.start) / 1000;
             assert!(expected.contains(&ms), "{who} is {off_s} s off the clock reader's time: {line}");
         }

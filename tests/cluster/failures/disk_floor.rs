@@ -74,7 +74,7 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
 
     disk(&disks, low[0]).fill_until_free(LOW_MIB);
     until("the first says so", || {
-        cluster.http(low[0], "/readyz").is_some_and(|(code, told)| code == 503 && told.contains("[-]disk"))
+        cluster.http(low[0], "/readyz").is_some_and(|(code, body)| code == 503 && body.contains("[-]disk"))
     });
     assert_eq!(disk_of(&cluster, low[0]), "low");
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more disk, and no orders are taken");
@@ -91,9 +91,9 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
         assert_eq!(cluster.metric(node, "stampede_storage_disk_below_floor"), Some(u64::from(node != leader)));
         assert_eq!(cluster.http(node, "/readyz").unwrap().0, 200, "no other node is better: payments must find one");
     }
-    let told = cluster.stampede(&["status"]);
-    assert_eq!(told.status.code(), Some(10));
-    assert!(String::from_utf8_lossy(&told.stderr).contains("DISK_LOW"), "{told:?}");
+    let output = cluster.stampede(&["status"]);
+    assert_eq!(output.status.code(), Some(10));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("DISK_LOW"), "{output:?}");
     for (node, order) in low.iter().zip(&unpaid) {
         let paid = cluster.json(Some(*node), &["order", "pay", order, "--gateway", "manual"]);
         assert_eq!(paid["codes"].as_array().map(Vec::len), Some(1), "{paid}");

@@ -24,8 +24,8 @@ pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
 }
 
 fn failing_checks(cluster: &Cluster, node: u64) -> Vec<String> {
-    let (_, told) = cluster.http(node, "/readyz").unwrap();
-    told.lines().filter_map(|line| Some(line.strip_prefix("[-]")?.split(' ').next()?.to_owned())).collect()
+    let (_, body) = cluster.http(node, "/readyz").unwrap();
+    body.lines().filter_map(|line| Some(line.strip_prefix("[-]")?.split(' ').next()?.to_owned())).collect()
 }
 
 #[test]
@@ -65,9 +65,9 @@ fn diverged_node_is_identified_and_stops_serving() {
             assert_eq!(cluster.json(Some(node), &["order", "get", &order])["state"], "issued");
         }
     }
-    let told = cluster.stampede(&["status"]);
+    let output = cluster.stampede(&["status"]);
     let named = format!("degraded: node {odd} has diverged from the majority's ledger");
-    assert!(told.status.code() == Some(11) && String::from_utf8_lossy(&told.stderr).contains(&named), "{told:?}");
+    assert!(output.status.code() == Some(11) && String::from_utf8_lossy(&output.stderr).contains(&named), "{output:?}");
     if let Some(prometheus) = prometheus {
         prometheus.until_firing("one differs", &["StampedeLedgerDiffers", "StampedeNodeNotReady"]);
         assert_eq!(prometheus.labels("StampedeLedgerDiffers", "node"), [odd.to_string()]);

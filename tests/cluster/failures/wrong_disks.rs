@@ -44,8 +44,8 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     assert_eq!(cluster.wait(lost).code(), Some(22), "{}", cluster.log(lost));
     cluster.wipe_disk(lost);
     cluster.start_joining(lost, &token);
-    let (code, told) = begun.wait();
-    assert_eq!(code, Some(0), "{told}");
+    let (code, stderr) = begun.wait();
+    assert_eq!(code, Some(0), "{stderr}");
     let mut expected: Vec<u64> = (1..=4).filter(|node| *node != lost).collect();
     expected.sort_unstable();
     assert_eq!(cluster.voters(), expected);
@@ -79,9 +79,9 @@ fn copied_disk_is_refused_at_any_address() {
     // Without `node.id`, it advertises its listen address.
     cluster.start(other);
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
-    let told =
+    let message =
         format!("node {original} is a member at {}, not at {}", cluster.peer_address(original), cluster.peer_address(other));
-    assert!(cluster.log(other).contains(&told), "{}", cluster.log(other));
+    assert!(cluster.log(other).contains(&message), "{}", cluster.log(other));
     assert!(cluster.log(other).contains("stampede member add"));
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
 }

@@ -201,7 +201,7 @@ fn examples_take_tls_and_the_keys_of_the_readme() {
 }
 
 #[test]
-fn stock_grpc_compresses_and_is_told_about_its_authority() {
+fn stock_grpc_compresses_and_gets_advice_about_its_authority() {
     let Some(python) = Python::new() else { return };
     let cluster = Cluster::running();
     let call = |args: &[&str]| succeeds(python.test_script("stock_call.py").args(args));

@@ -20,12 +20,12 @@ fn replay(cluster: &Cluster, node: u64, timeout: &str, notice: &Value) -> (Optio
     std::fs::write(file.path(), notice.to_string()).unwrap();
     let (address, path) = (cluster.webhook_address(node), file.path().to_str().unwrap());
     let sent = cluster.stampede(&["webhook", "replay", path, "--webhook", &address, "--timeout", timeout, "-o", "json"]);
-    let told = String::from_utf8_lossy(&sent.stderr).into_owned();
-    (sent.status.code(), serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(), told)
+    let stderr = String::from_utf8_lossy(&sent.stderr).into_owned();
+    (sent.status.code(), serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(), stderr)
 }
 
 /// Posts an invoice once, as a gateway does, and asserts that the node asks for a retry.
-fn assert_told_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
+fn assert_asked_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
     let body = invoice.to_string();
     let head = format!(
         "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nX-Callback-Token: {XENDIT_TOKEN}\r\nContent-Length: {}\r\n\
@@ -50,8 +50,8 @@ fn notification_at_follower_is_idempotent_across_failover() {
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let leader = cluster.until_leader();
     let followers: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
-    let (code, told, _) = post(&cluster, followers[0], "60s", &invoice("inv-1", order));
-    assert_eq!((code, &told["outcome"]), (Some(0), &json!("recorded")), "{told}");
+    let (code, row, _) = post(&cluster, followers[0], "60s", &invoice("inv-1", order));
+    assert_eq!((code, &row["outcome"]), (Some(0), &json!("recorded")), "{row}");
     let order = order.as_str().unwrap();
     let issued = cluster.json(Some(followers[1]), &["order", "get", order]);
     assert_eq!((&issued["state"], &issued["paid_by"]), (&json!("issued"), &json!("xendit/inv-1")));
@@ -59,8 +59,8 @@ fn notification_at_follower_is_idempotent_across_failover() {
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
     for node in &followers {
-        let (code, told, _) = post(&cluster, *node, "60s", &invoice("inv-1", &json!(order)));
-        assert_eq!((code, &told["outcome"]), (Some(0), &json!("replayed")), "{told}");
+        let (code, row, _) = post(&cluster, *node, "60s", &invoice("inv-1", &json!(order)));
+        assert_eq!((code, &row["outcome"]), (Some(0), &json!("replayed")), "{row}");
     }
     assert_eq!(cluster.json(None, &["order", "get", order])["codes"], issued["codes"]);
 }
@@ -68,13 +68,13 @@ fn notification_at_follower_is_idempotent_across_failover() {
 #[test]
 fn notification_for_unknown_order_names_its_refund() {
     let cluster = Cluster::running();
-    let (code, told, _) = post(&cluster, 1, "60s", &invoice("inv-1", &json!("of-another-system")));
-    assert!(code == Some(0) && told["payment"].is_string(), "{told}");
-    assert_eq!(cluster.json(None, &["refund", "list"])[0]["payment"], told["payment"]);
+    let (code, row, _) = post(&cluster, 1, "60s", &invoice("inv-1", &json!("of-another-system")));
+    assert!(code == Some(0) && row["payment"].is_string(), "{row}");
+    assert_eq!(cluster.json(None, &["refund", "list"])[0]["payment"], row["payment"]);
 }
 
 #[test]
-fn gateway_is_told_to_retry_until_majority_returns() {
+fn gateway_is_asked_to_retry_until_majority_returns() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let survivor = cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
@@ -82,16 +82,16 @@ fn gateway_is_told_to_retry_until_majority_returns() {
     for node in &others {
         cluster.kill(*node);
     }
-    assert_told_to_retry(&cluster, survivor, &invoice("inv-1", order));
-    let (code, answer, told) = post(&cluster, survivor, "4s", &invoice("inv-1", order));
-    assert_eq!((code, &answer["status"]), (Some(3), &json!(503)), "not taken: {told}");
-    let may_come_again = [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| told.contains(effect));
-    assert!(told.contains(r#""outcome":"unavailable""#) && may_come_again, "{told}");
+    assert_asked_to_retry(&cluster, survivor, &invoice("inv-1", order));
+    let (code, answer, stderr) = post(&cluster, survivor, "4s", &invoice("inv-1", order));
+    assert_eq!((code, &answer["status"]), (Some(3), &json!(503)), "not taken: {stderr}");
+    let may_come_again = [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| stderr.contains(effect));
+    assert!(stderr.contains(r#""outcome":"unavailable""#) && may_come_again, "{stderr}");
     for node in others {
         cluster.start(node);
     }
-    let (code, told, _) = post(&cluster, survivor, "60s", &invoice("inv-1", order));
-    assert_eq!(code, Some(0), "{told}");
+    let (code, row, _) = post(&cluster, survivor, "60s", &invoice("inv-1", order));
+    assert_eq!(code, Some(0), "{row}");
     let found = cluster.json(None, &["order", "get", order.as_str().unwrap()]);
     assert_eq!((&found["state"], &found["paid_by"]), (&json!("issued"), &json!("xendit/inv-1")));
 }

@@ -43,12 +43,12 @@ fn name_that_does_not_resolve_is_reported_as_such() {
     }
     until("the log says so", || cluster.log(1).contains("\"cause\":\"dns\""));
 
-    let told = stderr(&cluster.stampede(&["status", "--admin", NAME]));
-    assert!(told.contains("does not resolve") && told.contains("next: correct the host name"), "{told}");
+    let message = stderr(&cluster.stampede(&["status", "--admin", NAME]));
+    assert!(message.contains("does not resolve") && message.contains("next: correct the host name"), "{message}");
 }
 
 #[test]
-fn node_at_a_changed_address_is_told_to_keep_its_data() {
+fn node_at_a_changed_address_is_advised_to_keep_its_data() {
     let mut cluster = Cluster::running();
     let moved = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
     let members = cluster.members_setting(|node| format!("peer = '{}'", moved[usize::try_from(node).unwrap() - 1]));

@@ -128,7 +128,7 @@ fn http_ports_serve_https_and_the_webhook_port_reloads_its_own_certificate() {
 }
 
 #[test]
-fn node_joins_with_its_certificate_and_a_stranger_is_told_why_not() {
+fn node_joins_with_its_certificate_and_a_stranger_is_refused_with_the_reason() {
     let (mut cluster, _ca) = secure(1);
     let (node, token) = (cluster.add(), cluster.token());
     let stranger = Ca::new(cluster.path("other"), "test").node("localhost");

@@ -114,7 +114,7 @@ fn grpcurl_connects_as_the_manual_says() {
 }
 
 #[test]
-fn node_that_missed_a_change_of_keys_judges_no_credentials() {
+fn node_that_missed_a_change_of_keys_checks_no_credentials() {
     let (mut cluster, ca) = secure(3);
     let (stolen, file) = (ca.client("clerk", "desk"), cluster.path("new.key").display().to_string());
     cluster.kill(1);

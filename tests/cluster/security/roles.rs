@@ -153,12 +153,12 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
 
     let lines = audit(&cluster, &auditor);
     let commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap().iter().chain(line.get("cluster")));
-    let told = |command: &Value| {
+    let summarise = |command: &Value| {
         let words =
             [&command["command"], &command["caller"]["role"], &command["caller"]["name"], &command["caller"]["credential"]];
         words.map(|word| word.as_str().unwrap_or("-")).join(" ")
     };
-    let told: BTreeSet<_> = commands.map(told).collect();
+    let summaries: BTreeSet<_> = commands.map(summarise).collect();
     for expected in [
         "OPEN_SERIES admin ops certificate",
         "PLACE_ORDER portal shop certificate",
@@ -168,7 +168,7 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
         "RECORD_PAYMENT gateway xendit signed_notice",
         "RECORD_REQUEST admin ops certificate",
     ] {
-        assert!(told.contains(expected), "{expected} is not among {told:#?}");
+        assert!(summaries.contains(expected), "{expected} is not among {summaries:#?}");
     }
     assert_ok(&run(&auditor, &["check", "invariants"]));
 }
@@ -215,8 +215,8 @@ fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
     let lines = audit(&cluster, &auditor);
     let mut commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap());
     let logged = commands.find(|command| command["command"] == "STAMP_FROM_ACCOUNT").unwrap();
-    let told = [&logged["caller"]["name"], &logged["account_id"], &logged["order_id"]].map(|it| it.as_str().unwrap());
-    assert_eq!(told, ["shop", "shop.ani", &orders[0]]);
+    let fields = [&logged["caller"]["name"], &logged["account_id"], &logged["order_id"]].map(|it| it.as_str().unwrap());
+    assert_eq!(fields, ["shop", "shop.ani", &orders[0]]);
     assert_ok(&run_as(&cluster, &auditor, &["check", "hash"]));
 }
 

@@ -81,13 +81,13 @@ async fn balance_falls_with_each_new_document_and_a_repeat_gets_the_same_stamp()
 async fn duplicates_use_one_stamp_within_a_batch_and_across_concurrent_calls() {
     let mut node = start_with_series().await;
     let stamps = [1, 1, 2, 3].map(|document| Command::StampFromAccount(from("ani", document)));
-    let told = |result: &CommandResponse| match result {
+    let summarise = |result: &CommandResponse| match result {
         CommandResponse::StampFromAccount(it) => format!("{} {}", it.number, it.receipt.unwrap().replayed),
         CommandResponse::Error(error) => error.reason.clone(),
         other => panic!("{other:?}"),
     };
     let results = submit_all(&mut node, buy(1, "ani", "AAA", 2).into_iter().chain(stamps)).await;
-    assert_eq!(results[2..].iter().map(told).collect::<Vec<_>>(), ["1 false", "1 true", "2 false", "BALANCE_EXHAUSTED"]);
+    assert_eq!(results[2..].iter().map(summarise).collect::<Vec<_>>(), ["1 false", "1 true", "2 false", "BALANCE_EXHAUSTED"]);
 
     submit_all(&mut node, (2..22).flat_map(|order| buy(order, "ani", "AAA", 1))).await;
     let calls = (0..80).map(|nth| {

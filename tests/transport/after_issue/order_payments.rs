@@ -42,7 +42,7 @@ async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
     submit_all(&mut node, [payment(7, 1, 20_000), payment(6, 1, 20_000), Command::VoidOrder(void(1)), payment(5, 1, 20_000)])
         .await;
     let found = get(&mut node, 1).await;
-    let told = |payment: &v1::Payment| (payment.outcome(), payment.refund.as_ref().unwrap().amount_idr);
+    let summarise = |payment: &v1::Payment| (payment.outcome(), payment.refund.as_ref().unwrap().amount_idr);
     let expected = [
         (RefundDueOrderUnknown, 20_000),
         (RefundDueWrongAmount, 2_000),
@@ -50,7 +50,7 @@ async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
         (RefundDueAlreadyPaid, 20_000),
         (RefundDueOrderVoided, 20_000),
     ];
-    assert_eq!((found.payments.iter().map(told).collect::<Vec<_>>(), found.has_more_payments), (expected.into(), false));
+    assert_eq!((found.payments.iter().map(summarise).collect::<Vec<_>>(), found.has_more_payments), (expected.into(), false));
     assert_eq!(ids(&list(&mut node, 1, 2).await), ["p-5", "p-6", "p-7", "p-8", "p-9"]);
     assert_eq!(get(&mut node, 2).await.payments, []);
 

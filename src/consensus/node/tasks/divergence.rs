@@ -76,14 +76,14 @@ where
         let (node_id, link) = (*node_id, node.inner.links.get(*node_id, member));
         async move {
             // A member that lags, is down or runs an older version is skipped in this round.
-            let told =
+            let response =
                 link.digest(DigestRequest { log_index }, node.inner.settings.scaled(limits::DIGEST_TIMEOUT)).await.ok()?;
-            let digest = <[u8; 32]>::try_from(told.digest.as_ref()).ok()?;
+            let digest = <[u8; 32]>::try_from(response.digest.as_ref()).ok()?;
             Some((node_id, StateDigest::from_bytes(digest)))
         }
     };
-    let told = join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
-    let held = told.into_iter().flatten().chain([(me, own.digest)]).collect();
+    let digests = join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
+    let held = digests.into_iter().flatten().chain([(me, own.digest)]).collect();
     node.inner.divergence.record_round(log_index, &membership, &held, leads);
     if node.ledger_differs() {
         // Requests that are already admitted would be served from the diverged ledger.

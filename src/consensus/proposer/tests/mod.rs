@@ -147,10 +147,10 @@ impl Harness {
         ends: impl IntoIterator<Item = ScriptedOutcome>,
     ) -> Self {
         let (seen_by_others, leadership) = Config::watch_channel(server_metrics(leader));
-        let (told, batches) = mpsc::unbounded_channel();
+        let (batch_sender, batches) = mpsc::unbounded_channel();
         let release = Arc::new(Semaphore::new(0));
         let ends = Mutex::new(ends.into_iter().collect());
-        let target = ScriptedTarget { leadership, ends, batches: told, release: release.clone(), hears_a_majority };
+        let target = ScriptedTarget { leadership, ends, batches: batch_sender, release: release.clone(), hears_a_majority };
         let metrics = Arc::<Metrics>::default();
         let reads = Arc::new(Semaphore::new(1));
         let proposer = Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);

@@ -90,7 +90,7 @@ impl StatusClient {
             AskedBy::Transaction(id) => id.as_str(),
         };
         let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.base);
-        let mut told = Err(unknown(&"no server key was accepted"));
+        let mut result = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(id, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
@@ -103,11 +103,11 @@ impl StatusClient {
             };
             match now {
                 None => {}
-                Some(not_found @ (ChargeStatus::NotFound, _)) => told = Ok(not_found),
+                Some(not_found @ (ChargeStatus::NotFound, _)) => result = Ok(not_found),
                 Some(now) => return Ok(now),
             }
         }
-        told
+        result
     }
 
     async fn get(&self, id: &str, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {

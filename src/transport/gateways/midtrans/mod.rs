@@ -169,7 +169,7 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
     };
     let status: Status = parse(body).map_err(|why| why.authenticated(about.clone()))?;
     about.transaction = status.transaction().and_then(|id| Uuid::try_parse(id).ok());
-    let told = match interpret(&signed.status_code, &status) {
+    let reported = match interpret(&signed.status_code, &status) {
         _ if signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned() => ReportedStatus::NotYet,
         Meaning::Paid => {
             let command = check_currency(status.currency.as_deref()).and_then(|()| {
@@ -179,18 +179,18 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
             });
             ReportedStatus::Paid(command.map_err(|why| why.authenticated(about.clone()))?)
         }
-        Meaning::Other(told) => told,
+        Meaning::Other(reported) => reported,
     };
     let amount = amount_of(&signed.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
     let details =
         PaymentDetails { fee: amount.and_then(|gross| status.fee(gross)).unwrap_or_default(), ..PaymentDetails::default() };
     // Only a charge that was paid is signed with 200.
-    let is_reversed = matches!(told, ReportedStatus::Reversed(_)) && signed.status_code == "200";
+    let is_reversed = matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
     let reversal = status.returned(amount).filter(|_| is_reversed).map(|returned| returned.of(about.payment.clone()));
     let transaction_id = status.transaction().map(str::to_owned);
     let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
     let charge = Charge { order_id: signed.order_id, amount, transaction_id, is_ambiguous };
-    Ok(Notification { about, told, charge: Some(charge), extends, details, reversal })
+    Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal })
 }
 
 /// Whether the signature also fits another status code and amount of the same order.
@@ -239,12 +239,12 @@ enum Meaning {
 
 /// Interprets a transaction status together with the signed status code.
 fn interpret(status_code: &str, status: &Status) -> Meaning {
-    let (told, fraud) = (status.transaction_status.as_str(), status.fraud_status.as_deref());
+    let (transaction_status, fraud) = (status.transaction_status.as_str(), status.fraud_status.as_deref());
     let words = || match fraud {
-        Some(fraud) => format!("{told} with status_code {status_code} and fraud_status {fraud}"),
-        None => format!("{told} with status_code {status_code}"),
+        Some(fraud) => format!("{transaction_status} with status_code {status_code} and fraud_status {fraud}"),
+        None => format!("{transaction_status} with status_code {status_code}"),
     };
-    Meaning::Other(match (told, status_code, fraud) {
+    Meaning::Other(match (transaction_status, status_code, fraud) {
         ("settlement", "200", None | Some("accept")) | ("capture", "200", Some("accept")) => return Meaning::Paid,
         // A decision is still pending.
         ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => ReportedStatus::NotYet,
@@ -312,14 +312,14 @@ mod tests {
         }
     }
 
-    fn told(status_code: &str, rest: &str) -> ReportedStatus {
+    fn reported(status_code: &str, rest: &str) -> ReportedStatus {
         let signature = hex::encode(Sha512::digest(format!("{ORDER}{status_code}20000.00{KEY}")));
         read(&body(status_code, &signature, rest), &keys()).expect("it is genuine").told
     }
 
     #[test]
     fn statuses_are_interpreted_with_the_signed_code() {
-        let meant = |told: ReportedStatus| match told {
+        let meant = |reported: ReportedStatus| match reported {
             ReportedStatus::Paid(_) => "paid",
             ReportedStatus::NotYet => "not yet",
             ReportedStatus::Ended(_) => "ended",
@@ -355,11 +355,11 @@ mod tests {
             ("", "200", None, "unknown"),
         ] {
             let fraud = fraud.map_or(String::new(), |fraud| format!(r#","fraud_status":"{fraud}""#));
-            let told = told(status_code, &format!(r#","transaction_status":"{status}"{fraud}"#));
-            assert_eq!(meant(told), expected, "{status} {status_code} {fraud}");
+            let reported = reported(status_code, &format!(r#","transaction_status":"{status}"{fraud}"#));
+            assert_eq!(meant(reported), expected, "{status} {status_code} {fraud}");
         }
         assert_eq!(
-            told("407", r#","transaction_status":"expire""#),
+            reported("407", r#","transaction_status":"expire""#),
             ReportedStatus::Ended("expire with status_code 407".to_owned())
         );
     }

@@ -147,17 +147,18 @@ mod tests {
 
     #[test]
     fn current_status_must_match_charge_and_amount() {
-        let answer =
-            |order_id, status_code, gross_amount, told| status(&AskedBy::Order, order_id, status_code, gross_amount, told);
+        let answer = |order_id, status_code, gross_amount, transaction_status| {
+            status(&AskedBy::Order, order_id, status_code, gross_amount, transaction_status)
+        };
         let whole = Some(Returned { kind: ReversalKind::Refund, total: None });
-        for told in ["capture", "settlement"] {
-            assert_eq!(answer(ORDER, "200", "20000.00", told), paid(None, "T2", false));
+        for transaction_status in ["capture", "settlement"] {
+            assert_eq!(answer(ORDER, "200", "20000.00", transaction_status), paid(None, "T2", false));
         }
         assert_eq!(answer(ORDER, "200", "20000.00", "refund"), paid(whole, "T2", false));
-        for (told, reversal) in [("cancel", true), ("deny", true), ("expire", false)] {
-            let ended = answer(ORDER, "202", "20000.00", told);
+        for (transaction_status, reversal) in [("cancel", true), ("deny", true), ("expire", false)] {
+            let ended = answer(ORDER, "202", "20000.00", transaction_status);
             assert!(
-                matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(told) && it.is_some() == reversal)
+                matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(transaction_status) && it.is_some() == reversal)
             );
         }
         assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));

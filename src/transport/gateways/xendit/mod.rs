@@ -139,12 +139,12 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
     let extends = parse_extended_order(form.order.text);
     let is_sample = callback.id.as_deref().zip(callback.external_id.as_deref()).is_some_and(|ids| SAMPLES.contains(&ids));
     let (event, fields, order) = (envelope.event.as_deref(), envelope.data.as_ref().unwrap_or(&callback), form.order);
-    let told = match form.stage {
+    let reported = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
         Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
-        Stage::Other(told) => told,
+        Stage::Other(reported) => reported,
     };
-    let (details, reversal) = match &told {
+    let (details, reversal) = match &reported {
         ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) => {
             (details::of_payment(fields, payment, *amount, order, foreign), None)
         }
@@ -153,7 +153,7 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
         }
         _ => (PaymentDetails::default(), None),
     };
-    Ok(Notification { about, told, charge: None, extends, details, reversal })
+    Ok(Notification { about, told: reported, charge: None, extends, details, reversal })
 }
 
 /// Notification whose format has been recognised.
@@ -302,7 +302,7 @@ fn sum_of(captures: &[Capture]) -> Result<String, Rejected> {
 fn event_stage(event: &str, status: Option<&str>) -> Stage {
     let words = || format!("{event} with status {}", status.unwrap_or("missing"));
     let is_paid_event = PAID_EVENTS.contains(&event);
-    let told = if is_reversal(event) && status != Some("FAILED") {
+    let reported = if is_reversal(event) && status != Some("FAILED") {
         ReportedStatus::Reversed(words())
     } else if MONEYLESS_EVENTS.iter().any(|kind| event.starts_with(kind)) {
         ReportedStatus::NotYet
@@ -318,7 +318,7 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
             _ => ReportedStatus::Unknown(words()),
         }
     };
-    Stage::Other(told)
+    Stage::Other(reported)
 }
 
 /// Matches `refund.succeeded`, card disputes, and wallet voids and refunds. A failed one reversed
@@ -363,12 +363,12 @@ mod tests {
         read(Some(token.as_bytes()), body.as_bytes(), &[Secret::new("older"), Secret::new("token")])
     }
 
-    fn told(body: &Value) -> ReportedStatus {
+    fn reported(body: &Value) -> ReportedStatus {
         read_with("token", &body.to_string()).unwrap_or_else(|why| panic!("{body}: {why:?}")).told
     }
 
     fn paid(body: &Value) -> (String, String, u64) {
-        match told(body) {
+        match reported(body) {
             ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) => {
                 (payment.to_string(), order.to_string(), amount.as_idr())
             }
@@ -466,7 +466,7 @@ mod tests {
 
     #[test]
     fn statuses_are_classified() {
-        let meant = |body: &Value| match told(body) {
+        let meant = |body: &Value| match reported(body) {
             ReportedStatus::Paid(_) => "paid",
             ReportedStatus::NotYet => "not yet",
             ReportedStatus::Ended(_) => "ended",
@@ -537,20 +537,20 @@ mod tests {
         assert_eq!(paid(&completed(&named)), paid(&event("payment.capture", &payment("SUCCEEDED"))));
         assert!(unusable(&completed(&session).to_string()).starts_with("data.payment_id"));
         for (key, value) in [("session_type", "SAVE"), ("capture_method", "MANUAL")] {
-            assert_eq!(told(&completed(&with(named.clone(), key, json!(value)))), ReportedStatus::NotYet, "{value}");
+            assert_eq!(reported(&completed(&with(named.clone(), key, json!(value)))), ReportedStatus::NotYet, "{value}");
         }
     }
 
     #[test]
     fn dashboard_samples_are_no_payments() {
         let sample = with(invoice("PAID"), "external_id", json!("invoice_123124123"));
-        assert_eq!(told(&sample), ReportedStatus::NotYet);
+        assert_eq!(reported(&sample), ReportedStatus::NotYet);
         assert_eq!(paid(&with(sample, "id", json!("real"))).0, "xendit/real");
         let account = json!({
             "id": "58a435201b6ce2a355f46070", "payment_id": "1", "callback_virtual_account_id": "2",
             "external_id": "fixed-va-1487156410", "amount": 80_000,
         });
-        assert_eq!(told(&account), ReportedStatus::NotYet);
+        assert_eq!(reported(&account), ReportedStatus::NotYet);
     }
 
     #[test]
