@@ -74,6 +74,9 @@ fn undo_payment<V: LedgerView>(
     records: &mut PaidRecords,
     correction: &mut Correction,
 ) -> Result<(), V::Error> {
+    assert!(correction.entry == records.payment.recorded, "the request names the payment's own entry");
+    assert!(correction.amount == records.payment.amount, "a payment is undone in full");
+    assert!(records.refund.as_ref().is_none_or(|refund| refund.settled.is_none()), "a refund that was paid out is not removed");
     let before = records.balance();
     if let Some(order) = records.order.as_mut().filter(|order| !order.is_issued()) {
         // Its void no longer has a refund that a repeat could be answered with.

@@ -4,6 +4,10 @@
 //! does, the reply is the original one when the request is the same, and a refusal when it differs,
 //! whatever else would apply. The other refusals follow in the order of [`Refusal`]. A refusal
 //! changes nothing.
+//!
+//! A panic here stops every replica, and again at each replay. So an assertion states only what the
+//! same command has already checked or computed. It never trusts a request or a stored record:
+//! requests get refusals, and [`super::invariants`] reports records that contradict each other.
 
 mod attributed;
 mod cancel_order;

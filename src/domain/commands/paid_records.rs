@@ -46,6 +46,8 @@ impl PaidRecords {
         if stamps == 0 {
             return Ok((0, false));
         }
+        assert!(order.value_of(revoked) <= money, "only stamps whose money is gone are revoked");
+        assert!(stamped + revoked <= order.quantity.get(), "a used stamp is never revoked");
         let mut series = series_of_order(view, order.series)?;
         series.void(stamps);
         order.revoked = Some(Revoked { stamps: revoked, at: step.now });

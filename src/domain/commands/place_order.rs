@@ -29,6 +29,7 @@ pub(super) fn decide<V: LedgerView>(
     }
 
     series.reserve(quantity);
+    assert!(series.reserved <= series.remaining(), "a new reservation is covered by stock");
     let order = Order {
         id,
         account: account.clone(),

@@ -41,6 +41,9 @@ pub(super) fn decide<V: LedgerView>(
     let outcome = match classify(view, order, amount.minus(details.fee))? {
         Verdict::RefundDue(reason) => reason,
         Verdict::Issue { mut order, mut series } => {
+            assert!(order.issue().is_none(), "an order is issued once");
+            assert!(amount.minus(details.fee) == order.amount, "stamps are issued only for their exact price");
+            assert!(series.remaining() >= u64::from(order.quantity.get()), "stamps are issued from within their series");
             let serials = series.issue(order.quantity);
             let issue = Issue { first: serials.first, paid_by: name.clone(), place: step.place, at: step.now };
             let issued = OrderState::Issued { issue, stamped: 0 };

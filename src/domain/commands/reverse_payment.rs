@@ -1,7 +1,7 @@
 //! `ReversePayment`: records money that went back to the buyer at the gateway.
 //!
 //! The money first pays the payment's refund, if it has one. The rest voids as many unused stamps
-//! as it pays for in full. What then remains comes out of the fee and the held money, and beyond
+//! as it pays for in full. What then remains comes out of the held money and the fee, and beyond
 //! those it is a loss.
 
 use super::paid_records::PaidRecords;
@@ -9,7 +9,7 @@ use super::{Step, find_payment, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
-use crate::domain::payment::{Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::domain::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
 use crate::domain::refund::Settlement;
 use crate::limits;
 
@@ -32,34 +32,74 @@ pub(super) fn decide<V: LedgerView>(
         ReversedAmount::Total(total) => total.minus(payment.reversed()),
         ReversedAmount::Whole => left,
     };
-    // Each kind has its own bound, because a bank can take back money that was already refunded.
-    let of_kind = payment.reversals.iter().filter(|reversal| reversal.kind == kind);
-    if amount == Rupiah::ZERO || of_kind.fold(amount, |sum, reversal| sum.plus(reversal.amount)) > payment.amount {
+    if amount == Rupiah::ZERO {
         return refused(Refusal::ReversalTooLarge);
     }
-    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && (amount < left || left == Rupiah::ZERO) {
+    // Each kind has its own bound, because a bank can take back money that was already refunded.
+    if reversed_as(&payment, kind).plus(amount) > payment.amount {
+        return refused(Refusal::ReversalTooLarge);
+    }
+    // A full list still takes the reversal that returns the rest of the payment.
+    let returns_the_rest = left > Rupiah::ZERO && amount >= left;
+    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && !returns_the_rest {
         return refused(Refusal::ReversalsFull);
     }
 
     let mut records = PaidRecords::of(view, payment)?;
+    let reversal = reverse(view, step, &mut records, reference, kind, amount)?;
+    let outcome = outcome(&records.payment, reversal);
+    Ok(Decision::done(step.place, outcome, records.into_changes()))
+}
+
+/// Takes `amount` back in the order of the module's header, and records the reversal.
+fn reverse<V: LedgerView>(
+    view: &V,
+    step: Step,
+    records: &mut PaidRecords,
+    reference: &SettlementReference,
+    kind: ReversalKind,
+    amount: Rupiah,
+) -> Result<Reversal, V::Error> {
+    assert!(amount > Rupiah::ZERO, "a reversal moves money");
+    assert!(amount <= records.payment.amount, "a reversal does not exceed its payment");
     let before = records.balance();
+
+    // 1. Pay the refund.
     let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
-    let (refund_part, settles_refund) = pay_refund(&mut records, kind, amount, settlement);
+    let (refund_part, settles_refund) = pay_refund(records, kind, amount, settlement);
+    assert!(refund_part <= amount, "a refund is paid out of the reversal");
+
+    // 2. Void the stamps that this and the earlier reversals have paid for.
     let withdrawn = before.reversed.plus(amount.minus(refund_part));
     let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn)?;
-    let (reference, place, at, loss) = (reference.clone(), step.place, step.now, Rupiah::ZERO);
-    let mut reversal =
-        Reversal { reference, kind, amount, refund_part, settles_refund, stamps_voided, voids_order, loss, place, at };
+
+    // 3. Charge the rest to the held money and the fee, and then to the loss.
+    let after = Balance::with_withdrawn(&records.payment, withdrawn, records.valid_value(), records.refund.as_ref());
+    let reversal = Reversal {
+        reference: reference.clone(),
+        kind,
+        amount,
+        refund_part,
+        settles_refund,
+        stamps_voided,
+        voids_order,
+        loss: after.lost.minus(before.lost),
+        place: step.place,
+        at: step.now,
+    };
+
     records.payment.reversals.push(reversal.clone());
-    let after = records.balance();
-    reversal.loss = after.lost.minus(before.lost);
-    *records.payment.reversals.last_mut().expect("it was just added") = reversal.clone();
     records.payment.lost = after.lost;
     records.totals.count_balance(before, after);
     records.totals.reversals += 1;
-    let outcome = outcome(&records.payment, reversal);
     records.changes.push(Change::Payment(records.payment.clone()));
-    Ok(Decision::done(step.place, outcome, records.into_changes()))
+    Ok(reversal)
+}
+
+/// Returns the sum of the payment's reversals of one kind.
+fn reversed_as(payment: &Payment, kind: ReversalKind) -> Rupiah {
+    let of_kind = payment.reversals.iter().filter(|reversal| reversal.kind == kind);
+    of_kind.fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
 }
 
 /// Answers a request whose reference is known, or whose total an earlier reversal has reached.
@@ -83,9 +123,10 @@ fn repeated(
     };
     let replayed = |reversal: &Reversal| Decision::replayed(reversal.place, outcome(payment, reversal.clone()));
     let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference) else {
-        // A first chargeback is news, even if refunds have reached its total.
-        let is_news = kind == ReversalKind::Chargeback && payment.reversals.iter().all(|reversal| reversal.kind != kind);
-        let stated_total = stated_total.filter(|_| !is_news)?;
+        // A first chargeback is a new reversal, even if refunds have reached its total.
+        let is_first_chargeback =
+            kind == ReversalKind::Chargeback && payment.reversals.iter().all(|reversal| reversal.kind != kind);
+        let stated_total = stated_total.filter(|_| !is_first_chargeback)?;
         return with_totals().find(|(_, total)| *total >= stated_total).map(|(reversal, _)| replayed(reversal));
     };
     let is_same_amount = stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);
@@ -105,12 +146,15 @@ fn pay_refund(records: &mut PaidRecords, kind: ReversalKind, amount: Rupiah, set
         let unaccounted = if kind == ReversalKind::Refund { refund.total().minus(accounted) } else { Rupiah::ZERO };
         return (amount.min(unaccounted), false);
     }
-    let (part, settles) = (amount.min(refund.amount), amount >= refund.amount);
+    let part = amount.min(refund.amount);
+    let settles = part == refund.amount;
     if settles {
         refund.settled = Some(settlement);
         records.totals.count_settlement(refund);
     } else {
-        (refund.amount, refund.returned) = (refund.amount.minus(part), refund.returned.plus(part));
+        refund.amount = refund.amount.minus(part);
+        refund.returned = refund.returned.plus(part);
+        assert!(refund.amount > Rupiah::ZERO, "a refund that stays due has an amount");
         records.totals.refunded = records.totals.refunded.plus(part);
     }
     records.changes.push(Change::Refund(refund.clone()));

@@ -13,8 +13,8 @@ use crate::domain::order::{Issue, Order, OrderState};
 use crate::domain::payment::{Balance, Payment, PaymentOutcome};
 use crate::domain::refund::{Refund, RefundReason};
 
-/// `reason` is [`RefundReason::Void`] or [`RefundReason::SellerFault`].
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: RefundReason) -> Result<Decision, V::Error> {
+    assert!(matches!(reason, RefundReason::Void | RefundReason::SellerFault), "an order is voided by its buyer or its seller");
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let Some(mut order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
     let (issue, stamped) = match &order.state {
@@ -46,9 +46,18 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
     let payment = payment_of(view, &order, &issue)?;
     let before = Balance::of(&payment, order.value_of(order.valid_stamps()), None);
     let share = if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
+    assert!(reason != RefundReason::Void || share <= order.amount, "a buyer's void refunds at most the price");
     let amount = share.minus(payment.withdrawn());
-    let (due, due_at, returned) = (step.place, step.now, Rupiah::ZERO);
-    let refund = Refund { payment: issue.paid_by.clone(), order: id, amount, reason, due, due_at, settled: None, returned };
+    let refund = Refund {
+        payment: issue.paid_by.clone(),
+        order: id,
+        amount,
+        reason,
+        due: step.place,
+        due_at: step.now,
+        settled: None,
+        returned: Rupiah::ZERO,
+    };
     let after = Balance::of(&payment, Rupiah::ZERO, Some(&refund));
     totals.count_balance(before, after);
 

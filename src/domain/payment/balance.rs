@@ -22,7 +22,16 @@ impl Balance {
     /// `stamps` is the value of the payment's stamps that are not void.
     #[must_use]
     pub fn of(payment: &Payment, stamps: Rupiah, refund: Option<&Refund>) -> Self {
-        let reversed = payment.withdrawn();
+        Self::with_withdrawn(payment, payment.withdrawn(), stamps, refund)
+    }
+
+    /// Returns the balance that the payment has once its reversals have withdrawn `reversed`.
+    pub(in crate::domain) fn with_withdrawn(
+        payment: &Payment,
+        reversed: Rupiah,
+        stamps: Rupiah,
+        refund: Option<&Refund>,
+    ) -> Self {
         let given = stamps.plus(refund.map_or(Rupiah::ZERO, Refund::total)).plus(reversed);
         let kept = payment.amount.minus(given);
         let fees = kept.min(payment.fee);
