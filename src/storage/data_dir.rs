@@ -32,7 +32,9 @@ use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
-use super::{DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, RocksLedger, RocksLog, StorageError, crash_point};
+use super::{
+    DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, OpenError, RocksLedger, RocksLog, StorageError, crash_point,
+};
 use crate::domain::FeatureLevel;
 pub use crate::proto::storage::NodeIdentity;
 
@@ -41,8 +43,6 @@ pub use crate::aliases::storage_data_dir::*;
 
 const JOINER: &str = "JOINER";
 pub(super) const RESTORING: &str = "RESTORING";
-/// The end of the error for a directory that has [`RESTORING`].
-pub(crate) const UNFINISHED_RESTORE: &str = "holds an unfinished restore";
 
 #[derive(Debug)]
 pub struct DataDir {
@@ -71,7 +71,7 @@ impl DataDir {
     pub fn open(path: &Path, node_id: u64) -> Result<Self, StorageError> {
         create_dir_durably(path)?;
         let lock = lock(path)?;
-        reject_unfinished_restore(path)?;
+        reject_unfinished_restore(path).map_err(OpenError::into_storage_error)?;
         Self::open_locked(path, node_id, lock)
     }
 
@@ -95,7 +95,7 @@ impl DataDir {
     /// # Errors
     /// `NODE` is unreadable, corrupt or in an unsupported format.
     pub fn identity_at(path: &Path) -> Result<Option<NodeIdentity>, StorageError> {
-        reject_unfinished_restore(path)?;
+        reject_unfinished_restore(path).map_err(OpenError::into_storage_error)?;
         let Some(bytes) = read_file(&path.join(NODE))? else { return Ok(None) };
         let identity = decode_identity(path, &bytes)?;
         Ok(Some(identity))
@@ -235,16 +235,21 @@ impl DataDir {
     /// # Errors
     /// As [`Self::open_stores`].
     pub fn open_stores_with_memory(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), StorageError> {
+        self.open_log_and_ledger(memory).map_err(OpenError::into_storage_error)
+    }
+
+    /// Opens the stores for a caller that advises the operator, and so needs the [`OpenError`].
+    pub(crate) fn open_log_and_ledger(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
         let (log, ledger) = (self.open_log(memory)?, self.open_ledger(memory)?);
         check_no_gap(&log.read_state()?, &ledger.meta())?;
         Ok((log, ledger))
     }
 
-    pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, StorageError> {
+    pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         self.require_file("log/CURRENT")?;
         // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
         if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
-            return Err(self.missing_part_error("write-ahead log in log/"));
+            return Err(self.missing_part_error("write-ahead log in log/").into());
         }
         RocksLog::open_with_memory(&self.log_path(), memory)
     }
@@ -269,11 +274,11 @@ impl DataDir {
     }
 }
 
-fn reject_unfinished_restore(path: &Path) -> Result<(), StorageError> {
+pub(crate) fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
     if !path.join(RESTORING).exists() {
         return Ok(());
     }
-    Err(StorageError::Unusable(format!("{} {UNFINISHED_RESTORE}", path.display())))
+    Err(OpenError::UnfinishedRestore(path.to_owned()))
 }
 
 /// Checks that no entries are missing between the ledger and the start of the log.

@@ -31,6 +31,7 @@ mod wal;
 
 use std::future::Future;
 use std::ops::Range;
+use std::path::PathBuf;
 
 use bytes::Bytes;
 
@@ -65,6 +66,35 @@ pub enum StorageError {
     /// directory is locked, another node's or in an unsupported format.
     #[error("{0}")]
     Unusable(String),
+}
+
+/// A failure to open a data directory, with the cases that have a remedy of their own.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum OpenError {
+    /// A restore into this directory is running, or was interrupted.
+    UnfinishedRestore(PathBuf),
+    /// Only the last write to the log is damaged, and [`log::LogRepair`] can cut it.
+    TornWrite {
+        cause: String,
+    },
+    Other(StorageError),
+}
+
+impl From<StorageError> for OpenError {
+    fn from(error: StorageError) -> Self {
+        Self::Other(error)
+    }
+}
+
+impl OpenError {
+    /// Not a `From`, because a second one for [`StorageError`] breaks the type inference of `?`.
+    pub(crate) fn into_storage_error(self) -> StorageError {
+        match self {
+            Self::UnfinishedRestore(path) => StorageError::Unusable(format!("{} holds an unfinished restore", path.display())),
+            Self::TornWrite { cause } => StorageError::Corrupt { what: log::LAST_WRITE.to_owned(), cause },
+            Self::Other(error) => error,
+        }
+    }
 }
 
 /// One encoded [`crate::proto::storage::LogEntry`].

@@ -18,7 +18,7 @@ use crate::limits::{CALL_DEADLINE_DEFAULT, PEERS_POLL_INTERVAL};
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::storage::{AddressChange, MemberNode};
-use crate::storage::{DataDir, LedgerMeta, LedgerStore as _, StorageError};
+use crate::storage::{DataDir, LedgerMeta, LedgerStore as _, MemoryBudget, OpenError, StorageError};
 use crate::transport::peers::contact::ConfiguredMembers;
 use crate::transport::{ClusterIdentity, ClusterNode};
 
@@ -34,10 +34,13 @@ pub(crate) struct OfflineChange {
 pub(crate) fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
     let path = &config.node.data_dir;
     let refuse = |message: String, next: &str| Failure::new(Code::RefusedForSafety, message, next);
-    let failure = |error| match error {
-        StorageError::Unusable(message) => refuse(message, "stop the node, and pass the same --config and --set as to it"),
-        error => Failure { code: Code::Failed, ..fatal::of_storage(&error) },
+    let open_failure = |error| match error {
+        OpenError::Other(StorageError::Unusable(message)) => {
+            refuse(message, "stop the node, and pass the same --config and --set as to it")
+        }
+        error => Failure { code: Code::Failed, ..fatal::from_open_error(error) },
     };
+    let failure = |error: StorageError| open_failure(error.into());
     let found = DataDir::identity_at(path).map_err(failure)?.filter(|found| !found.cluster_id.is_empty());
     let Some(found) = found else {
         let message = format!("{} is not the data directory of a cluster member", path.display());
@@ -45,7 +48,7 @@ pub(crate) fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
     };
     let node_id = if config.node.id == 0 { found.node_id } else { config.node.id };
     let data = DataDir::open(path, node_id).map_err(failure)?;
-    let known = data.open_stores().map_err(failure)?.1.meta();
+    let known = data.open_log_and_ledger(MemoryBudget::default()).map_err(open_failure)?.1.meta();
     let nodes = configured_addresses(config, node_id)?;
     let after = with_addresses(known.members(), &nodes).map_err(|error| {
         Failure::new(Code::Configuration, error.to_string(), "list every member in cluster.members, each at its own addresses")

@@ -4,9 +4,7 @@
 
 use crate::consensus::StartError;
 use crate::operations::exit::{Code, Failure};
-use crate::storage::StorageError;
-use crate::storage::data_dir::UNFINISHED_RESTORE;
-use crate::storage::log::LAST_WRITE;
+use crate::storage::{OpenError, StorageError};
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
 const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id, and keep the \
@@ -21,12 +19,19 @@ const UNEXPECTED: &str = "see the node's log for details; restart the node, and 
 pub fn of_storage(error: &StorageError) -> Failure {
     let (code, next) = match error {
         StorageError::Io { .. } => (Code::StorageIo, DISK),
-        StorageError::Corrupt { what, .. } if what == LAST_WRITE => (Code::StorageCorrupt, TORN),
         StorageError::Corrupt { .. } => (Code::StorageCorrupt, CORRUPT),
-        StorageError::Unusable(cause) if cause.ends_with(UNFINISHED_RESTORE) => (Code::StorageUnusable, RESTORE_AGAIN),
         StorageError::Unusable(_) => (Code::StorageUnusable, UNUSABLE),
     };
     Failure::new(code, error.to_string(), next)
+}
+
+pub(super) fn from_open_error(error: OpenError) -> Failure {
+    let (code, next) = match &error {
+        OpenError::UnfinishedRestore(_) => (Code::StorageUnusable, RESTORE_AGAIN),
+        OpenError::TornWrite { .. } => (Code::StorageCorrupt, TORN),
+        OpenError::Other(error) => return of_storage(error),
+    };
+    Failure::new(code, error.into_storage_error().to_string(), next)
 }
 
 #[must_use]
@@ -65,6 +70,21 @@ mod tests {
         ];
         for (failure, code) in table {
             assert_eq!(failure.code, code, "{failure}");
+        }
+    }
+
+    #[test]
+    fn advice_follows_the_variant_and_not_the_text() {
+        let restore = OpenError::UnfinishedRestore("/data".into());
+        let torn = OpenError::TornWrite { cause: "9 bytes".to_owned() };
+        let table = [
+            (restore, Code::StorageUnusable, "/data holds an unfinished restore", RESTORE_AGAIN, UNUSABLE),
+            (torn, Code::StorageCorrupt, "the last write to the log is corrupt: 9 bytes", TORN, CORRUPT),
+        ];
+        for (error, code, message, specific, general) in table {
+            let same_text = OpenError::Other(error.clone().into_storage_error());
+            assert_eq!(from_open_error(error).to_string(), Failure::new(code, message, specific).to_string());
+            assert_eq!(from_open_error(same_text).to_string(), Failure::new(code, message, general).to_string());
         }
     }
 }

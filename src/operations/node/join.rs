@@ -12,7 +12,7 @@ use crate::domain::KeyCheck;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::raft::JoinToken;
-use crate::storage::data_dir::NodeIdentity;
+use crate::storage::data_dir::{NodeIdentity, reject_unfinished_restore};
 use crate::storage::{DataDir, StorageError};
 use crate::transport::peers::contact::{self, AdvertisedAddresses};
 use crate::transport::peers::{Ban, token};
@@ -41,6 +41,7 @@ pub(super) async fn resolve_identity(
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
     let path = config.node.data_dir.clone();
+    reject_unfinished_restore(&path).map_err(fatal::from_open_error)?;
     let found = DataDir::identity_at(&path).map_err(|error| fatal::of_storage(&error))?;
     if let (Some(found), Some(join)) = (&found, &join)
         && !found.cluster_id.is_empty()

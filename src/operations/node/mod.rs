@@ -192,9 +192,9 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let (opened, memory) =
         (data.clone(), MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX)));
-    let stores = tokio::task::spawn_blocking(move || opened.open_stores_with_memory(memory)).await;
+    let stores = tokio::task::spawn_blocking(move || opened.open_log_and_ledger(memory)).await;
     let stores = stores.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))?;
-    let (log, ledger) = stores.map_err(|error| fatal::of_storage(&error))?;
+    let (log, ledger) = stores.map_err(fatal::from_open_error)?;
     let NodeIdentity { node_id, cluster_id, .. } = data.identity();
     tracing::info!(
         event = "stores_open",

@@ -34,8 +34,8 @@ use rocksdb::{DB, DBRawIterator, Options, ReadOptions, WriteBatch, WriteOptions}
 use super::codec::corrupt;
 use super::files::{io, rocks};
 use super::{
-    LogPosition, LogRecord, LogState, LogStore, LogWrite, MemoryBudget, StorageError, StoreDiagnostics, StoreStats, Vote,
-    WriteCallback, crash_point, keys,
+    LogPosition, LogRecord, LogState, LogStore, LogWrite, MemoryBudget, OpenError, StorageError, StoreDiagnostics, StoreStats,
+    Vote, WriteCallback, crash_point, keys,
 };
 use crate::counters::Histogram;
 use crate::limits;
@@ -86,10 +86,10 @@ impl RocksLog {
     /// # Errors
     /// The log is corrupt or has a gap.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
-        Self::open_with_memory(dir, MemoryBudget::default())
+        Self::open_with_memory(dir, MemoryBudget::default()).map_err(OpenError::into_storage_error)
     }
 
-    pub(super) fn open_with_memory(dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
+    pub(super) fn open_with_memory(dir: &Path, memory: MemoryBudget) -> Result<Self, OpenError> {
         Self::open_with(&options(memory), dir)
     }
 
@@ -99,10 +99,10 @@ impl RocksLog {
     pub fn open_counting_syncs(dir: &Path) -> Result<(Self, SyncCount), StorageError> {
         let mut options = options(MemoryBudget::default());
         options.enable_statistics();
-        Ok((Self::open_with(&options, dir)?, SyncCount(options)))
+        Ok((Self::open_with(&options, dir).map_err(OpenError::into_storage_error)?, SyncCount(options)))
     }
 
-    fn open_with(options: &Options, dir: &Path) -> Result<Self, StorageError> {
+    fn open_with(options: &Options, dir: &Path) -> Result<Self, OpenError> {
         recovery::check(dir)?;
         let db = Arc::new(DB::open(options, dir).map_err(rocks("open the log"))?);
         let state = read_state(&db)?;

@@ -19,9 +19,9 @@
 use std::path::{Path, PathBuf};
 
 use crate::limits;
-use crate::storage::StorageError;
 use crate::storage::codec::corrupt;
 use crate::storage::wal::{self, Batches, Tail};
+use crate::storage::{OpenError, StorageError};
 
 /// The `what` of the [`StorageError::Corrupt`] that [`LogRepair`](super::LogRepair) can repair.
 pub const LAST_WRITE: &str = "the last write to the log";
@@ -36,16 +36,16 @@ pub(super) struct BadTail {
 }
 
 /// Fails if opening the log in `dir` could drop an acknowledged write.
-pub(super) fn check(dir: &Path) -> Result<(), StorageError> {
+pub(super) fn check(dir: &Path) -> Result<(), OpenError> {
     let Some(BadTail { file, offset, bytes, needs_repair }) = find_bad_tail(dir)? else { return Ok(()) };
     let (file, bytes) = (file.display(), bytes.len());
     if needs_repair {
         let data_dir = dir.parent().unwrap_or(dir).display();
-        let cause = format_args!(
+        let cause = format!(
             "the {bytes} bytes from offset {offset} of {file} are damaged, either by a power cut before they were \
              acknowledged or by the disk afterwards; `stampede repair log --data-dir {data_dir}` shows what can be cut"
         );
-        return Err(corrupt(LAST_WRITE, cause));
+        return Err(OpenError::TornWrite { cause });
     }
     tracing::warn!(event = "log_tail_dropped", %file, offset, bytes, "dropping an unfinished write at the end of the log");
     Ok(())

@@ -12,8 +12,8 @@ use crate::limits;
 use crate::storage::codec::{corrupt, decode_entry};
 use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
 use crate::storage::{
-    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget, RocksLedger, StorageError,
-    apply_entry,
+    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget, OpenError, RocksLedger,
+    StorageError, apply_entry,
 };
 
 /// The state after the last entry that a node knows to be committed.
@@ -103,7 +103,7 @@ impl StoppedNode {
 
 /// Returns the log's entries after the ledger's last, and the log's commit index.
 async fn unapplied_entries(data: &DataDir, ledger: &LedgerMeta) -> Result<(Vec<CommittedEntry>, Option<u64>), StorageError> {
-    let log = data.open_log(MemoryBudget::default())?;
+    let log = data.open_log(MemoryBudget::default()).map_err(OpenError::into_storage_error)?;
     let state = log.read_state()?;
     check_no_gap(&state, ledger)?;
     let [first, end] = [ledger.applied, state.last].map(|position| position.map_or(0, |position| position.index + 1));

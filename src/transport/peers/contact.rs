@@ -11,8 +11,8 @@ use tonic_types::StatusExt;
 use super::addresses::other_address_message;
 use super::client::{DialOverrides, GrpcPeerLink};
 use super::fault::{self, Fault};
-use super::identity::{Ban, ClusterIdentity, IS_THIS_NODE};
-use crate::consensus::LinkError;
+use super::identity::{Ban, ClusterIdentity};
+use super::rejection::Rejection;
 use crate::domain::KeyCheck;
 use crate::limits;
 use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response};
@@ -167,7 +167,7 @@ pub async fn check_disk(
 /// another one.
 async fn is_running_at(identity: &ClusterIdentity, address: &str) -> bool {
     let link = GrpcPeerLink::new(identity, identity.data().identity().node_id, address);
-    matches!(link.identify(limits::PEER_CONNECT_TIMEOUT).await, Err(LinkError::Refused(message)) if message.contains(IS_THIS_NODE))
+    link.identify_or_fault(limits::PEER_CONNECT_TIMEOUT).await.is_err_and(|fault| fault.rejection == Some(Rejection::SameNode))
 }
 
 /// Waits until the members have committed this node's move from `old` to `new`.

@@ -6,7 +6,7 @@ use std::{fmt, io};
 use tonic::{Code, ConnectError, Status};
 use tonic_types::StatusExt;
 
-use super::identity::{BELONGS_TO_NO_CLUSTER, REACHED_ANOTHER_NODE};
+use super::rejection::Rejection;
 use crate::transport::errors::Reason;
 use crate::transport::security::HandshakeError;
 
@@ -69,6 +69,8 @@ impl Cause {
 pub struct Fault {
     pub cause: Cause,
     detail: String,
+    /// Set if the peer responded, and its identity check rejected the call.
+    pub(super) rejection: Option<Rejection>,
 }
 
 impl fmt::Display for Fault {
@@ -88,7 +90,7 @@ pub(super) fn is_connect_error(status: &Status) -> bool {
 
 impl Fault {
     pub fn new(cause: Cause, detail: impl Into<String>) -> Self {
-        Self { cause, detail: detail.into() }
+        Self { cause, detail: detail.into(), rejection: None }
     }
 
     /// Classifies a connection error. The libraries' own layers only say "transport error"; the
@@ -114,15 +116,17 @@ impl Fault {
     pub(super) fn of_status(status: &Status) -> Self {
         let reason = status.get_details_error_info().map(|info| info.reason).unwrap_or_default();
         let (is, message) = (|known: Reason| known.name() == reason, status.message());
-        match status.code() {
+        let rejection = Rejection::from_status(status);
+        let fault = match status.code() {
             _ if is(Reason::OtherCluster) || is(Reason::SameNode) => Self::new(Cause::WrongPeer, message),
-            _ if is(Reason::PeerRefused) && message.contains(REACHED_ANOTHER_NODE) => Self::new(Cause::WrongPeer, message),
-            _ if is(Reason::PeerRefused) && message.contains(BELONGS_TO_NO_CLUSTER) => Self::new(Cause::NoCluster, message),
+            _ if rejection == Some(Rejection::WrongRecipient) => Self::new(Cause::WrongPeer, message),
+            _ if rejection == Some(Rejection::NoCluster) => Self::new(Cause::NoCluster, message),
             _ if is(Reason::TlsRequired) || is(Reason::CredentialsInvalid) => Self::new(Cause::Tls, message),
             Code::Unimplemented => Self::new(Cause::WrongPeer, "the server there is not the peer port of a node"),
             Code::DeadlineExceeded => Self::new(Cause::Timeout, message),
             _ => status.source().map_or_else(|| Self::new(Cause::Network, message), Self::of_error),
-        }
+        };
+        Self { rejection, ..fault }
     }
 }
 

@@ -10,6 +10,7 @@ use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic_types::StatusExt;
 
 use super::addresses::Addresses;
+use super::rejection::Rejection;
 use crate::domain::KeyCheck;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
@@ -74,13 +75,6 @@ impl Cluster {
         put(metadata, CLUSTER_NAME, &self.name);
     }
 }
-
-/// Part of the error for a caller that has this node's id. Other nodes match on this text.
-pub(super) const IS_THIS_NODE: &str = "which is this node";
-/// Parts of other errors that nodes match on.
-pub(super) const REACHED_ANOTHER_NODE: &str = "at the address of node";
-pub(super) const BELONGS_TO_NO_CLUSTER: &str = "belongs to no cluster";
-pub(super) const NOT_CONFIGURED: &str = "is not a member in this node's configuration";
 
 fn put(metadata: &mut MetadataMap, key: &'static str, value: &str) {
     // Ids and names are validated as ASCII. Anything else is omitted, and the peer refuses the
@@ -226,8 +220,8 @@ impl ClusterIdentity {
         if self.members.contains(&caller.node_id) {
             return Ok(());
         }
-        let message = format!("node {} {NOT_CONFIGURED}", caller.node_id);
-        Err(Failure::new(Reason::OtherCluster, message))
+        let message = format!("node {} is not a member in this node's configuration", caller.node_id);
+        Err(Rejection::NotConfigured.failure(message))
     }
 
     /// Admits a call from a member of this cluster to this node.
@@ -329,8 +323,8 @@ fn check_not_self(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failur
     if caller.node_id != ours.node_id || caller.to_node_id != ours.node_id || is_foreign {
         return Ok(());
     }
-    let message = format!("the caller claims to be node {}, {IS_THIS_NODE}: one of the two disks is a copy", ours.node_id);
-    Err(Failure::new(Reason::SameNode, message))
+    let message = format!("the caller claims to be node {}, which is this node: one of the two disks is a copy", ours.node_id);
+    Err(Rejection::SameNode.failure(message))
 }
 
 fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
@@ -338,10 +332,10 @@ fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failu
         return Ok(());
     }
     let message = format!(
-        "node {} called node {} {REACHED_ANOTHER_NODE} {}: the address or its DNS record is out of date",
+        "node {} called node {} at the address of node {}: the address or its DNS record is out of date",
         caller.node_id, caller.to_node_id, ours.node_id
     );
-    Err(Failure::new(Reason::PeerRefused, message))
+    Err(Rejection::WrongRecipient.failure(message))
 }
 
 /// Checks that the caller has not been removed.
@@ -358,11 +352,11 @@ fn check_not_removed(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMet
 
 fn no_cluster_failure(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
     let message = format!(
-        "node {} of cluster {} ({}) called, but this node {} {BELONGS_TO_NO_CLUSTER}: its disk was emptied, or it was not running \
+        "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was emptied, or it was not running \
          when the cluster was created; it must not vote under an id that may have voted before: run `stampede member replace \
          {} --with HOST:PORT` with its peer address to create a token for a new member, then start it with `stampede node \
          --join TOKEN` and without node.id",
         caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.node_id
     );
-    Failure::new(Reason::PeerRefused, message)
+    Rejection::NoCluster.failure(message)
 }

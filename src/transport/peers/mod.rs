@@ -15,6 +15,7 @@ mod identity;
 mod join;
 mod metrics;
 mod probe;
+mod rejection;
 mod snapshot;
 pub mod token;
 

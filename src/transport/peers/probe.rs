@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::fault::{Cause, Fault};
-use super::identity::NOT_CONFIGURED;
+use super::rejection::Rejection;
 use super::{ClusterIdentity, GrpcPeerLink};
 use crate::domain::KeyCheck;
 use crate::limits;
@@ -42,7 +42,7 @@ impl PeerProbe {
         match self.link.identify_or_fault(limits::PEER_PROBE_TIMEOUT).await {
             Ok(peer) => Probed { round_trip: Some(begun.elapsed()), fault: self.fault_in(&peer) },
             // Release 0.1.0 identifies itself only to configured members, and logs each refusal.
-            Err(fault) if fault.to_string().contains(NOT_CONFIGURED) => {
+            Err(fault) if fault.rejection == Some(Rejection::NotConfigured) => {
                 self.paused_until = Some(begun + limits::PEER_PROBE_DECLINED_PAUSE);
                 Probed::default()
             }
