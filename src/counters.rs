@@ -1,56 +1,30 @@
 //! Counters, gauges and histograms that any layer may record and `operations::metrics` exports.
 //!
-//! Values are recorded through handles of the `metrics` facade. A handle is write-only, so each
-//! type here pairs one with the storage behind it, from which the exporter and the tests read.
-//! The handles belong to their node and not to a global recorder, so nodes in one process stay
-//! apart.
+//! They are plain atomics that belong to their node, so recording takes no lock and nodes in one
+//! process stay apart. `prometheus-client` encodes them during a scrape. Its own histogram cannot
+//! be read, whereas the console and the peer watch compute quantiles from these.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use parking_lot::Mutex;
-
 use crate::limits;
 
-#[derive(Debug)]
-pub struct Counter {
-    handle: metrics::Counter,
-    value: Arc<AtomicU64>,
-}
-
-impl Default for Counter {
-    fn default() -> Self {
-        let value = Arc::<AtomicU64>::default();
-        Self { handle: metrics::Counter::from_arc(value.clone()), value }
-    }
-}
+#[derive(Debug, Default)]
+pub struct Counter(AtomicU64);
 
 impl Counter {
     pub(crate) fn add(&self, count: usize) {
-        self.handle.increment(count as u64);
+        self.0.fetch_add(count as u64, Relaxed);
     }
 
     #[must_use]
     pub fn get(&self) -> u64 {
-        self.value.load(Relaxed)
+        self.0.load(Relaxed)
     }
 }
 
-/// Gauge of whole numbers, exact up to 2^53.
-#[derive(Debug)]
-pub struct Gauge {
-    handle: metrics::Gauge,
-    /// The bits of an `f64`, as the facade stores a gauge.
-    bits: Arc<AtomicU64>,
-}
-
-impl Default for Gauge {
-    fn default() -> Self {
-        let bits = Arc::<AtomicU64>::default();
-        Self { handle: metrics::Gauge::from_arc(bits.clone()), bits }
-    }
-}
+#[derive(Debug, Default)]
+pub struct Gauge(AtomicU64);
 
 impl Gauge {
     pub(crate) fn set(&self, value: usize) {
@@ -58,29 +32,21 @@ impl Gauge {
     }
 
     pub(crate) fn set_u64(&self, value: u64) {
-        self.handle.set(value as f64);
+        self.0.store(value, Relaxed);
     }
 
     #[must_use]
     pub fn get(&self) -> u64 {
-        whole(f64::from_bits(self.bits.load(Relaxed)))
+        self.0.load(Relaxed)
     }
 }
 
 /// Histogram of whole numbers. By default its upper bounds are the powers of two.
 #[derive(Debug)]
 pub struct Histogram {
-    handle: metrics::Histogram,
-    buckets: Arc<Buckets>,
-}
-
-#[derive(Debug)]
-struct Buckets(Mutex<metrics_util::storage::Histogram>);
-
-impl metrics::HistogramFn for Buckets {
-    fn record(&self, value: f64) {
-        self.0.lock().record(value);
-    }
+    /// Inclusive upper bounds in ascending order, each with its own count.
+    buckets: Box<[(u64, AtomicU64)]>,
+    sum: AtomicU64,
 }
 
 impl Default for Histogram {
@@ -92,30 +58,28 @@ impl Default for Histogram {
 impl Histogram {
     /// Adds a last bucket for everything above `bounds`.
     fn with_bounds(bounds: impl IntoIterator<Item = u64>) -> Self {
-        let bounds: Vec<f64> = bounds.into_iter().map(|bound| bound as f64).chain([f64::INFINITY]).collect();
-        let storage = metrics_util::storage::Histogram::new(&bounds).expect("there is at least one bound");
-        let buckets = Arc::new(Buckets(Mutex::new(storage)));
-        Self { handle: metrics::Histogram::from_arc(buckets.clone()), buckets }
+        let buckets = bounds.into_iter().chain([u64::MAX]).map(|bound| (bound, AtomicU64::new(0))).collect();
+        Self { buckets, sum: AtomicU64::new(0) }
     }
 
     pub(crate) fn record(&self, value: u64) {
-        self.handle.record(value as f64);
+        let bucket = self.buckets.partition_point(|(bound, _)| *bound < value);
+        self.buckets[bucket].1.fetch_add(1, Relaxed);
+        self.sum.fetch_add(value, Relaxed);
     }
 
     pub(crate) fn record_us(&self, duration: Duration) {
-        self.handle.record(duration.as_micros() as f64);
+        self.record(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX));
     }
 
     /// Returns each bucket's upper bound (`u64::MAX` for the last) and its own count, not cumulative.
     pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
-        let cumulative = self.buckets.0.lock().buckets();
-        let mut below = 0;
-        cumulative.into_iter().map(move |(bound, count)| (whole(bound), count - std::mem::replace(&mut below, count)))
+        self.buckets.iter().map(|(bound, count)| (*bound, count.load(Relaxed)))
     }
 
     #[must_use]
     pub fn sum(&self) -> u64 {
-        whole(self.buckets.0.lock().sum())
+        self.sum.load(Relaxed)
     }
 }
 
@@ -166,12 +130,6 @@ pub(crate) fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) ->
         return Some(lower);
     }
     Some(lower + (upper - lower) * (wanted - below) / (up_to - below).max(f64::MIN_POSITIVE))
-}
-
-/// Converts a stored value back. Infinity becomes `u64::MAX`.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only whole, unsigned numbers are recorded")]
-fn whole(value: f64) -> u64 {
-    value as u64
 }
 
 #[cfg(test)]
