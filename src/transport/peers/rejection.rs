@@ -32,7 +32,8 @@ impl Rejection {
             Self::SameNode => (Reason::SameNode, "same_node", "which is this node"),
             Self::WrongRecipient => (Reason::PeerRefused, "wrong_recipient", "at the address of node"),
             Self::NoCluster => (Reason::PeerRefused, "no_cluster", "belongs to no cluster"),
-            Self::NotConfigured => (Reason::OtherCluster, "not_configured", "is not a member in this node's configuration"),
+            // Release 0.1.0 says "is no member in". 0.2.0 says and expects "is not a member in".
+            Self::NotConfigured => (Reason::OtherCluster, "not_configured", "member in this node's configuration"),
         }
     }
 
@@ -73,6 +74,7 @@ mod tests {
             (Reason::PeerRefused, "node 1 called node 2 at the address of node 3", Some(Rejection::WrongRecipient)),
             (Reason::PeerRefused, "this node 2 belongs to no cluster: its disk was emptied", Some(Rejection::NoCluster)),
             (Reason::OtherCluster, "node 4 is not a member in this node's configuration", Some(Rejection::NotConfigured)),
+            (Reason::OtherCluster, "node 4 is no member in this node's configuration", Some(Rejection::NotConfigured)),
             (Reason::OtherCluster, "node 4 belongs to no cluster", None),
             (Reason::PeerRefused, "no quorum", None),
         ];
