@@ -9,7 +9,7 @@ use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
     AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
 };
-use stampede::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, RocksLedger};
+use stampede::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger};
 use uuid::Uuid;
 
 const FACE_VALUE_IDR: i64 = 10_000;
@@ -40,7 +40,9 @@ fn random_id() -> Uuid {
 
 fn applied_per_second(commands: u32, order_id: fn() -> Uuid) -> f64 {
     let dir = tempfile::tempdir().expect("a directory");
-    let ledger = RocksLedger::open(&dir.path().join("ledger"), &dir.path().join("snapshots")).expect("an empty ledger");
+    let ledger =
+        RocksLedger::open_with_memory(&dir.path().join("ledger"), &dir.path().join("snapshots"), MemoryBudget::default())
+            .expect("an empty ledger");
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     runtime.block_on(async {
         ledger.apply(vec![entry(0, vec![open_series()])]).await.expect("applied");

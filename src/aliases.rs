@@ -1,7 +1,8 @@
 //! Old public paths, kept so that programs written against a release still compile.
 //!
 //! Each module here holds the old names of one module of the crate, which re-exports them with
-//! `#[doc(hidden)]`. New code uses the new paths.
+//! `#[doc(hidden)]`. Superseded functions and methods are here too, marked `#[deprecated]`. New
+//! code uses neither.
 
 pub(crate) mod consensus_admission {
     pub use crate::consensus::admission::ClassCounters as ByClass;
@@ -102,6 +103,18 @@ pub(crate) mod operations_metrics {
     pub use crate::operations::metrics::NodeLabels as Names;
 }
 
+pub(crate) mod operations_node {
+    use crate::operations::config::Config;
+    use crate::operations::exit::{Code, Failure};
+    use crate::operations::serial_key::{self, KeyFile};
+
+    #[deprecated(since = "0.3.0", note = "use `read_keys`, which also reads `serials.more_key_files`")]
+    pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
+        serial_key::read(&config.serials.key_file)
+            .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))
+    }
+}
+
 pub(crate) mod operations_node_stop {
     pub use crate::operations::node::stop::LeadershipTransfer as Leads;
 }
@@ -134,6 +147,19 @@ pub(crate) mod storage_data_dir {
     pub use crate::storage::data_dir::check_no_gap as check_fit;
 }
 
+pub(crate) mod storage_keys {
+    use crate::domain::PaymentId;
+    use crate::storage::StorageError;
+    use crate::storage::codec::corrupt;
+
+    #[deprecated(since = "0.3.0", note = "decode the payment's record, which has its id")]
+    pub fn decode_payment_id(key: &[u8]) -> Result<PaymentId, StorageError> {
+        let id = key.splitn(2, |byte| *byte == b'/').nth(1).unwrap_or_default();
+        PaymentId::new(&String::from_utf8_lossy(id))
+            .map_err(|error| corrupt("payments", format_args!("the payment id in a key {error}")))
+    }
+}
+
 pub(crate) mod storage_ledger {
     pub use crate::storage::ledger::DueTotal as Due;
 }
@@ -143,6 +169,7 @@ pub(crate) mod storage_log {
 }
 
 pub(crate) mod transport {
+    pub use super::transport_server::*;
     pub use crate::transport::Handler as Edge;
     pub use crate::transport::admin::members;
     pub use crate::transport::metrics as calls;
@@ -186,6 +213,33 @@ pub(crate) mod transport_gateways {
     pub use crate::transport::gateways::WebhookMetrics as NoticeMetrics;
 }
 
+pub(crate) mod transport_gateways_http {
+    use std::sync::Arc;
+
+    use tokio::net::TcpListener;
+    use tokio::sync::watch;
+
+    use crate::domain::Rupiah;
+    use crate::transport::gateways::http::serve_with_shared_secrets;
+    use crate::transport::gateways::{Gateways, MidtransSettings, SharedSecrets, StatusClient, WebhookMetrics};
+    use crate::transport::{Handler, LedgerNode};
+
+    #[deprecated(since = "0.3.0", note = "use `serve_with_shared_secrets`")]
+    pub async fn serve_webhooks<N: LedgerNode>(
+        listener: TcpListener,
+        handler: Handler<N>,
+        gateways: Gateways,
+        metrics: Arc<WebhookMetrics>,
+        stop: watch::Receiver<bool>,
+    ) {
+        let secrets = SharedSecrets::new(Arc::new(gateways.secrets).into());
+        let status = gateways.midtrans_status.as_deref().map(StatusClient::through_proxy);
+        let unconfirmed_fee_max = Rupiah::from_idr(crate::limits::UNCONFIRMED_FEE_IDR_DEFAULT);
+        let midtrans = MidtransSettings { status, unconfirmed_fee_max, polling: None };
+        serve_with_shared_secrets(listener, handler, secrets, midtrans, metrics, stop).await;
+    }
+}
+
 pub(crate) mod transport_peers {
     pub use crate::transport::peer_service as server;
     pub use crate::transport::peers::DialOverrides as Dial;
@@ -199,18 +253,60 @@ pub(crate) mod transport_peers_client {
 pub(crate) mod transport_peers_contact {
     pub use crate::transport::peers::contact::AdvertisedAddresses as ReachedAt;
     pub use crate::transport::peers::contact::ConfiguredMembers as Named;
+
+    use crate::proto::raft::{Admitted, JoinToken};
+    use crate::transport::peers::contact::request_admission;
+    use crate::transport::security::Dialer;
+
+    #[deprecated(since = "0.3.0", note = "use `request_admission`, which supports TLS and compares the serial keys")]
+    pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) -> Result<Admitted, String> {
+        request_admission(token, joiner, at, &[], &Dialer::Plaintext).await.map_err(|refusal| refusal.message)
+    }
+}
+
+pub(crate) mod transport_server {
+    use std::sync::Arc;
+
+    use tokio::sync::watch;
+
+    use crate::transport::peer_service::Peers;
+    use crate::transport::server::{ServeError, serve_peer_service};
+    use crate::transport::{CallMetrics, ClusterIdentity, ClusterNode, Listener, OnStorageError};
+
+    #[deprecated(since = "0.3.0", note = "use `serve_peer_service`")]
+    pub async fn serve_peers(
+        listener: impl Into<Listener>,
+        node: ClusterNode,
+        identity: ClusterIdentity,
+        calls: Arc<CallMetrics>,
+        on_storage_error: OnStorageError,
+        stop: watch::Receiver<bool>,
+    ) -> Result<(), ServeError> {
+        serve_peer_service(listener, Peers::new(node, identity, calls, on_storage_error, stop.clone()), stop).await
+    }
 }
 
 /// Methods that were renamed or superseded.
 mod methods {
+    use std::path::Path;
     use std::sync::Arc;
 
+    use crate::consensus::{AsyncRuntime, Clock, LogBudget, Node, NodeSettings, PeerLink, Peers, StartError};
+    use crate::domain::serial_code::SerialKey;
+    use crate::domain::serial_keys::KeyRing;
     use crate::operations::disk_floor::DiskFloor;
-    use crate::storage::{DataDir, DiskStats, RocksLedger, RocksLog, StorageError, StoreStats};
-    use crate::transport::GrpcPeers;
+    use crate::storage::{
+        DataDir, DiskStats, LedgerStore, LogStore, MemoryBudget, RocksLedger, RocksLog, StorageError, StoreStats,
+    };
     use crate::transport::peers::PeerMetrics;
+    use crate::transport::{GrpcPeers, Handler, LedgerNode, OnStorageError};
 
     impl DataDir {
+        #[deprecated(since = "0.3.0", note = "use `open_stores_with_memory`")]
+        pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
+            self.open_stores_with_memory(MemoryBudget::default())
+        }
+
         #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
         pub fn disk_figures(&self) -> Result<DiskStats, StorageError> {
             self.disk_stats()
@@ -232,7 +328,29 @@ mod methods {
         }
     }
 
+    impl<N: LedgerNode> Handler<N> {
+        #[deprecated(since = "0.3.0", note = "use `start_with_keys`")]
+        pub fn start(node: N, key: SerialKey, on_storage_error: OnStorageError) -> std::io::Result<Self> {
+            Self::start_with_keys(node, KeyRing::new(key), on_storage_error)
+        }
+    }
+
+    impl<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers> Node<RT, L, S, P>
+    where
+        P::Link: PeerLink<Snapshot = S::Snapshot>,
+    {
+        #[deprecated(since = "0.3.0", note = "use `start_within`")]
+        pub async fn start(settings: NodeSettings, log: L, ledger: S, peers: P, clock: Clock) -> Result<Self, StartError> {
+            Self::start_within(LogBudget::default(), settings, log, ledger, peers, clock).await
+        }
+    }
+
     impl RocksLedger {
+        #[deprecated(since = "0.3.0", note = "use `open_with_memory`")]
+        pub fn open(dir: &Path, snapshots_dir: &Path) -> Result<Self, StorageError> {
+            Self::open_with_memory(dir, snapshots_dir, MemoryBudget::default())
+        }
+
         #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
         pub fn figures(&self) -> Result<StoreStats, StorageError> {
             self.stats()

@@ -126,7 +126,7 @@ impl DataDir {
         if log.read_state()? != LogState::default() {
             return Err(self.missing_identity_error("log"));
         }
-        let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
+        let ledger = RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), MemoryBudget::default())?;
         if ledger.meta() != LedgerMeta::default() || ledger.current_snapshot().is_some() {
             return Err(self.missing_identity_error("ledger"));
         }
@@ -222,18 +222,10 @@ impl DataDir {
     }
 
     /// Opens the log and the ledger, and checks that they are consistent. Blocks, so call it at
-    /// start-up.
+    /// start-up. `memory` is for their caches and write buffers.
     ///
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
-    pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
-        self.open_stores_with_memory(MemoryBudget::default())
-    }
-
-    /// Like [`Self::open_stores`], with `memory` for their caches and write buffers.
-    ///
-    /// # Errors
-    /// As [`Self::open_stores`].
     pub fn open_stores_with_memory(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), StorageError> {
         self.open_log_and_ledger(memory).map_err(OpenError::into_storage_error)
     }

@@ -41,6 +41,9 @@ use crate::domain::{
     AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
 };
 
+#[doc(hidden)]
+pub use crate::aliases::storage_keys::*;
+
 pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
@@ -238,14 +241,6 @@ pub fn payment(name: &PaymentName) -> Vec<u8> {
 pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
     let bounded = |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
-}
-
-/// # Errors
-/// [`StorageError::Corrupt`] if `key` is not a payment key.
-pub fn decode_payment_id(key: &[u8]) -> Result<PaymentId, StorageError> {
-    let id = key.splitn(2, |byte| *byte == b'/').nth(1).unwrap_or_default();
-    PaymentId::new(&String::from_utf8_lossy(id))
-        .map_err(|error| corrupt("payments", format_args!("the payment id in a key {error}")))
 }
 
 #[must_use]

@@ -49,7 +49,7 @@ pub use handler::{Handler, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
 pub use metrics::CallMetrics;
 pub use peers::{ClusterIdentity, GrpcPeers};
-pub use server::{ServeError, Signals, serve_admin, serve_client, serve_peers};
+pub use server::{ServeError, Signals, serve_admin, serve_client};
 
 #[doc(hidden)]
 pub use crate::aliases::transport::*;

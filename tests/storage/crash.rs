@@ -8,7 +8,8 @@ use std::time::Duration;
 use stampede::proto::storage::{MemberNode, Membership, VoterSet};
 use stampede::storage::crash_point::{POINTS, VARIABLE};
 use stampede::storage::{
-    CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite, RocksLedger, RocksLog,
+    CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite, MemoryBudget, RocksLedger,
+    RocksLog,
 };
 use tokio_stream::StreamExt;
 
@@ -28,7 +29,7 @@ fn source_dir(dir: &Path) -> PathBuf {
 
 /// Opens the stores as a restarting node does.
 fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
-    DataDir::open(dir, 1).unwrap().open_stores().unwrap()
+    DataDir::open(dir, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap()
 }
 
 /// Aborts at the crash point that the environment names.

@@ -6,7 +6,7 @@ use std::path::Path;
 use prost::Message;
 use stampede::domain::FeatureLevel;
 use stampede::storage::data_dir::{DataDir, FORMAT_VERSION, NodeIdentity};
-use stampede::storage::{LedgerStore, LogStore, LogWrite, StorageError, Vote};
+use stampede::storage::{LedgerStore, LogStore, LogWrite, MemoryBudget, StorageError, Vote};
 
 use crate::support::{append, assert_sound, entries, files_with, position, write};
 
@@ -62,7 +62,7 @@ fn previous_format_is_upgraded_on_open() {
     let present = NodeIdentity { format_version: 4, ..old };
     let data = DataDir::open(dir.path(), 1).unwrap();
     assert_eq!(data.identity(), present);
-    data.open_stores().unwrap();
+    data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     drop(data);
     assert_eq!(DataDir::identity_at(dir.path()).unwrap(), Some(present));
 }
@@ -72,7 +72,7 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     let dir = tempfile::tempdir().unwrap();
     let format = || DataDir::identity_at(dir.path()).unwrap().unwrap().format_version;
     let data = DataDir::open(dir.path(), 1).unwrap();
-    let (log, ledger) = data.open_stores().unwrap();
+    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     assert_eq!((format(), ledger.pledged_level()), (4, FeatureLevel::BASE));
     let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
     assert!(refusal(ledger.pledge_level(beyond).await).contains("but this program supports only level"));
@@ -81,7 +81,7 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     ledger.pledge_level(FeatureLevel::BASE).await.unwrap();
     data.set_cluster("c-1", "rush").unwrap();
     drop((log, ledger, data));
-    let (_, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let (_, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     assert_eq!((format(), ledger.pledged_level()), (5, FeatureLevel::ONE));
 }
 
@@ -100,21 +100,21 @@ fn joiner_id_is_stable_across_retries() {
 async fn ledger_behind_purged_log_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 1).unwrap();
-    let (log, ledger) = data.open_stores().unwrap();
+    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 5)).await.unwrap();
     write(&log, LogWrite::Purge { through: position(4) }).unwrap();
     drop((log, ledger));
-    let (log, ledger) = data.open_stores().expect("at the purged index nothing is missing");
+    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).expect("at the purged index nothing is missing");
     write(&log, LogWrite::Purge { through: position(7) }).unwrap();
     drop((log, ledger));
-    let refused = refusal(data.open_stores());
+    let refused = refusal(data.open_stores_with_memory(MemoryBudget::default()));
     assert_eq!(refused, "the ledger has applied index 4, but the log is purged through index 7: entries are missing");
 }
 
 /// A node that has voted, applied and made a snapshot, and was stopped.
 async fn stopped_node(path: &Path) {
-    let (log, ledger) = DataDir::open(path, 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(path, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     write(&log, LogWrite::SaveVote(Vote { term: 3, node_id: 2, committed: false })).unwrap();
     ledger.apply(entries(1, 8)).await.unwrap();
@@ -176,7 +176,10 @@ async fn missing_part_is_corruption_and_nothing_is_removed() {
         let left = (tree(&ledger), tree(&snapshots));
         // The second start must fail like the first.
         for _ in 0..2 {
-            let error = DataDir::open(dir.path(), 1).and_then(|data| data.open_stores()).err().expect(loss);
+            let error = DataDir::open(dir.path(), 1)
+                .and_then(|data| data.open_stores_with_memory(MemoryBudget::default()))
+                .err()
+                .expect(loss);
             assert!(matches!(error, StorageError::Corrupt { .. }) && error.to_string().contains(named), "{loss}: {error}");
         }
         let tables = |tree: &[String]| tree.iter().filter(|path| path.ends_with(".sst")).cloned().collect::<Vec<_>>();
@@ -209,7 +212,7 @@ async fn missing_snapshots_are_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     stopped_node(dir.path()).await;
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     assert_eq!((log.state().await.unwrap().last, ledger.current_snapshot().is_none()), (Some(position(9)), true));
     assert_sound(&ledger);
     ledger.build_snapshot().await.unwrap();

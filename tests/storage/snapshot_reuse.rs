@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use stampede::limits;
-use stampede::storage::{LedgerStore, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError};
+use stampede::storage::{LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError};
 use tokio_stream::StreamExt;
 
 use crate::snapshot::{ledger_with, names, wait_until};
@@ -86,7 +86,9 @@ async fn build_hashes_another_table_of_the_same_name() {
     assert_eq!(ours[0], theirs[0]);
     drop((ledger, other));
     // As after a crash between the switch to an installed snapshot and its adoption.
-    let mixed = RocksLedger::open(&other_dir.path().join("ledger"), &dir.path().join("snapshots")).unwrap();
+    let mixed =
+        RocksLedger::open_with_memory(&other_dir.path().join("ledger"), &dir.path().join("snapshots"), MemoryBudget::default())
+            .unwrap();
     assert_eq!(next_snapshot(&mixed).await.verify(), Ok(()));
 }
 

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stampede::consensus::{Node, NodeSettings};
-use stampede::storage::{DataDir, LedgerStore, LogPosition, LogWrite};
+use stampede::consensus::{LogBudget, Node, NodeSettings};
+use stampede::storage::{DataDir, LedgerStore, LogPosition, LogWrite, MemoryBudget};
 use stampede::transport::peers::DialOverrides;
 use stampede::transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 
@@ -33,10 +33,12 @@ fn settings() -> NodeSettings {
 /// be purged and a snapshot must exist at that position.
 pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosition) {
     let data = Arc::new(DataDir::open(dir, 1).unwrap());
-    let (log, ledger) = data.open_stores().unwrap();
+    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let peers = GrpcPeers::new(ClusterIdentity::new(data, [1, 2, 3]), DialOverrides::default());
     let node: ClusterNode =
-        Node::start(settings(), log, ledger.clone(), peers, Arc::new(stampede::clock::unix_ms)).await.unwrap();
+        Node::start_within(LogBudget::default(), settings(), log, ledger.clone(), peers, Arc::new(stampede::clock::unix_ms))
+            .await
+            .unwrap();
     let mut changes = node.status_changes();
     while node.status().purged.is_none() {
         assert!(tokio::time::timeout(TIMEOUT, changes.changed()).await.expect("the log begins behind the ledger"));
@@ -50,7 +52,7 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
 #[tokio::test]
 async fn log_behind_ledger_restarts_after_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
@@ -62,7 +64,7 @@ async fn log_behind_ledger_restarts_after_new_snapshot() {
 #[tokio::test]
 async fn log_purged_past_newest_snapshot_gets_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
     ledger.apply(entries(1, 20)[6..].to_vec()).await.unwrap();

@@ -11,7 +11,7 @@ use stampede::domain::{
 };
 use stampede::storage::{
     ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore, LogPosition, LogRecord,
-    LogStore, LogWrite, Membership, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
+    LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
 };
 
 /// Small and seeded: the entries of a seed are the same on every machine.
@@ -192,7 +192,7 @@ pub(crate) fn open_database(dir: &Path) -> rocksdb::DB {
 }
 
 pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
-    RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"))
+    RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())
 }
 
 /// Checks the totals of refunds due against the refund records.

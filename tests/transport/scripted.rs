@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use stampede::consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason};
 use stampede::domain::serial_code::{self, SerialKey};
+use stampede::domain::serial_keys::KeyRing;
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::{
     Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Outcome, Payment,
@@ -18,7 +19,6 @@ use stampede::proto::v1::command_result::Result as CommandResponse;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::StorageError;
 use stampede::transport::gateways::Gateways;
-use stampede::transport::gateways::http::serve_webhooks;
 use stampede::transport::{CallMetrics, Handler, LedgerNode, Signals, serve_client};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -27,7 +27,7 @@ use tonic::{Code, Request};
 use tonic_types::StatusExt;
 
 use crate::gateways::{paid, send_to, status_and_outcome};
-use crate::support::{TEST_TIMEOUT, channel, effect, info, key, secrets};
+use crate::support::{TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_webhooks};
 
 /// Longer than any deadline of these tests.
 const STALL: Duration = Duration::from_secs(3);
@@ -177,7 +177,7 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stop_receiver) = watch::channel(false);
     let signals = Signals { serving: watch::channel(true).1, stop: stop_receiver };
-    let handler = Handler::start(node, key(), Arc::new(|_| ())).unwrap();
+    let handler = Handler::start_with_keys(node, KeyRing::new(key()), Arc::new(|_| ())).unwrap();
     tokio::spawn(serve_client(listener, handler, CallMetrics::new(), signals));
     (IssuanceServiceClient::new(channel(&address).await), stop)
 }
@@ -278,9 +278,9 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (_port, stop) = watch::channel(false);
-    let handler = Handler::start(with_another_key(), key(), Arc::new(|_| ())).unwrap();
+    let handler = Handler::start_with_keys(with_another_key(), KeyRing::new(key()), Arc::new(|_| ())).unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
-    tokio::spawn(serve_webhooks(listener, handler, gateways, Arc::default(), stop));
+    spawn_webhooks(listener, handler, gateways, Arc::default(), stop);
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
         let response = status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
         assert_eq!(response, (answer.0, answer.1.to_owned()), "{order}");

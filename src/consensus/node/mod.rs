@@ -122,17 +122,10 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// Starts the node from the state in `log` and `ledger`. It takes part in Raft from then on.
+    /// `budget` limits the size of the log.
     ///
     /// # Errors
     /// The settings are invalid, or the log and the ledger are inconsistent.
-    pub async fn start(settings: NodeSettings, log: L, ledger: S, peers: P, clock: Clock) -> Result<Self, StartError> {
-        Self::start_within(LogBudget::default(), settings, log, ledger, peers, clock).await
-    }
-
-    /// Like [`Self::start`], with other limits on the size of the log.
-    ///
-    /// # Errors
-    /// See [`Self::start`].
     pub async fn start_within(
         budget: LogBudget,
         settings: NodeSettings,

@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use super::log_store::RaftLog;
 use super::state_machine::{SnapshotBuilder, StateMachine};
 use crate::consensus::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id};
-use crate::storage::{DataDir, RocksLedger, RocksLog, RocksSnapshot};
+use crate::storage::{DataDir, MemoryBudget, RocksLedger, RocksLog, RocksSnapshot};
 
 type Config = TypeConfig<TokioRuntime>;
 type Log = RaftLog<RocksLog>;
@@ -123,7 +123,7 @@ struct Stores {
 impl StoreBuilder<Config, Gapless<Log>, Gapless<Machine>, TempDir> for Stores {
     async fn build(&self) -> Result<(TempDir, Gapless<Log>, Gapless<Machine>), openraft::StorageError<Config>> {
         let dir = tempfile::tempdir().unwrap();
-        let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+        let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
         let (log, _) = RaftLog::open(log).await.unwrap();
         let log = if self.is_cached { log } else { log.without_cache() };
         let (machine, _) = StateMachine::new(ledger.clone(), Arc::default(), log.failure().clone());

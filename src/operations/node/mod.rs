@@ -58,6 +58,9 @@ use crate::transport::peers::contact::{self, ConfiguredMembers};
 use crate::transport::security::Dialer;
 use crate::transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 
+#[doc(hidden)]
+pub use crate::aliases::operations_node::*;
+
 /// Everything that lives as long as the node.
 struct RunningNode {
     node: ClusterNode,
@@ -152,15 +155,6 @@ pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
         tracing::warn!(event = "development_key", "a serial key is marked as a development key: anyone can forge codes");
     }
     Ok(keys)
-}
-
-/// Like [`read_keys`], for `serials.key_file` alone.
-///
-/// # Errors
-/// The file cannot be read, or holds no key.
-pub fn read_key(config: &Config) -> Result<serial_key::KeyFile, Failure> {
-    serial_key::read(&config.serials.key_file)
-        .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))
 }
 
 /// Secrets read from files.

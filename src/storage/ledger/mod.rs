@@ -109,15 +109,7 @@ impl Drop for Shared {
 
 impl RocksLedger {
     /// Opens the ledger in `dir` and its snapshots, or creates an empty ledger. Blocks, so call it
-    /// at start-up.
-    ///
-    /// # Errors
-    /// The ledger or a snapshot is corrupt.
-    pub fn open(dir: &Path, snapshots_dir: &Path) -> Result<Self, StorageError> {
-        Self::open_with_memory(dir, snapshots_dir, MemoryBudget::default())
-    }
-
-    /// Like [`Self::open`], with the ledger's share of `memory`.
+    /// at start-up. The ledger uses its share of `memory`.
     ///
     /// # Errors
     /// The ledger or a snapshot is corrupt.

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 
 use crate::storage::data_dir::{self, DataDir, RESTORING};
 use crate::storage::files::{create_dir, create_dir_durably, io, list_dir, remove_dir, sync_dir};
-use crate::storage::{LedgerStore as _, LogStore as _, LogWrite, RocksLedger, RocksLog, StorageError, Vote};
+use crate::storage::{LedgerStore as _, LogStore as _, LogWrite, MemoryBudget, RocksLedger, RocksLog, StorageError, Vote};
 
 const LOCK: &str = "LOCK";
 /// Entries that an unused directory may have. It may be the root of a file system.
@@ -50,7 +50,7 @@ impl RestoredDir {
         sync_dir(path)?;
         remove_contents(path)?;
         let data = DataDir::open_locked(path, node_id, lock)?;
-        let (log, ledger) = data.open_stores()?;
+        let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default())?;
         create_dir(&path.join(SCRATCH))?;
         Ok(Self { log, ledger, cleanup, data })
     }

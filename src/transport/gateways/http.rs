@@ -41,15 +41,14 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use bytes::Bytes;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::confirm::{left, unavailable};
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, Gateways, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secret, Secrets,
-    SharedSecrets, Source, StatusClient, WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secret, Secrets,
+    SharedSecrets, Source, WebhookMetrics, connections, midtrans, xendit,
 };
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
@@ -64,6 +63,9 @@ use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire;
 
+#[doc(hidden)]
+pub use crate::aliases::transport_gateways_http::*;
+
 pub(super) struct WebhookServer<N> {
     pub(super) handler: Handler<N>,
     pub(super) secrets: SharedSecrets,
@@ -72,21 +74,7 @@ pub(super) struct WebhookServer<N> {
 }
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
-pub async fn serve_webhooks<N: LedgerNode>(
-    listener: TcpListener,
-    handler: Handler<N>,
-    gateways: Gateways,
-    metrics: Arc<WebhookMetrics>,
-    stop: watch::Receiver<bool>,
-) {
-    let secrets = SharedSecrets::new(Arc::new(gateways.secrets).into());
-    let status = gateways.midtrans_status.as_deref().map(StatusClient::through_proxy);
-    let midtrans =
-        MidtransSettings { status, unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT), polling: None };
-    serve_with_shared_secrets(listener, handler, secrets, midtrans, metrics, stop).await;
-}
-
-/// Like [`serve_webhooks`], but authenticates each notification with the secrets of that moment.
+/// Each notification is authenticated with the secrets that are current when it arrives.
 pub async fn serve_with_shared_secrets<N: LedgerNode>(
     listener: impl Into<Listener>,
     handler: Handler<N>,
@@ -328,11 +316,12 @@ fn unexpected_reply() -> WebhookResponse {
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpStream;
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::consensus::Consistency;
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
+    use crate::domain::serial_keys::KeyRing;
     use crate::proto::v1;
     use crate::transport::ledger_node::ClusterNode;
     use crate::transport::security::Rights;
@@ -398,11 +387,13 @@ mod tests {
     async fn serve(node: AcceptingNode, metrics: Arc<WebhookMetrics>) -> (String, Handler<AcceptingNode>, watch::Sender<bool>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let handler = Handler::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
-        let gateways =
-            Gateways { secrets: Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] }, midtrans_status: None };
+        let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
+        let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
+        let secrets = Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] };
+        let secrets = SharedSecrets::new(Arc::new(secrets).into());
+        let midtrans = MidtransSettings { status: None, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
         let (port, stop) = watch::channel(false);
-        tokio::spawn(serve_webhooks(listener, handler.clone(), gateways, metrics, stop));
+        tokio::spawn(serve_with_shared_secrets(listener, handler.clone(), secrets, midtrans, metrics, stop));
         (address, handler, port)
     }
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
-use crate::domain::serial_code::{self, SerialKey};
+use crate::domain::serial_code;
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{
     Command, DrillId, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, SeriesCode, StampNumber,
@@ -70,12 +70,6 @@ impl<N> Clone for Handler<N> {
 }
 
 impl<N: LedgerNode> Handler<N> {
-    /// # Errors
-    /// The read threads could not be spawned.
-    pub fn start(node: N, key: SerialKey, on_storage_error: OnStorageError) -> std::io::Result<Self> {
-        Self::start_with_keys(node, KeyRing::new(key), on_storage_error)
-    }
-
     /// # Errors
     /// The read threads could not be spawned.
     pub fn start_with_keys(node: N, keys: KeyRing, on_storage_error: OnStorageError) -> std::io::Result<Self> {

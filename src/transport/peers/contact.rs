@@ -40,14 +40,6 @@ pub struct JoinRefusal {
     pub is_about_serial_key: bool,
 }
 
-/// Calls [`request_admission`] in plaintext, and without a serial key to compare.
-///
-/// # Errors
-/// A member's permanent refusal.
-pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedAddresses) -> Result<Admitted, String> {
-    request_admission(token, joiner, at, &[], &Dialer::Plaintext).await.map_err(|refusal| refusal.message)
-}
-
 /// Asks the members listed in the token, and any leader that they name, until one admits this node.
 /// Waits indefinitely while none can, such as without a leader or during another membership change.
 ///

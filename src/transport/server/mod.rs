@@ -18,8 +18,6 @@ mod client;
 mod health;
 mod reflection;
 
-use std::sync::Arc;
-
 use futures_util::StreamExt;
 use tokio::sync::watch;
 use tonic::service::Routes;
@@ -30,14 +28,13 @@ use crate::limits;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
 use crate::transport::connection::listener::{Listener, unlimited_connections};
 use crate::transport::connection::shutdown::stopped;
-use crate::transport::handler::OnStorageError;
-use crate::transport::ledger_node::ClusterNode;
-use crate::transport::metrics::CallMetrics;
 use crate::transport::peer_service::Peers;
-use crate::transport::peers::ClusterIdentity;
 use crate::transport::security::Guarded;
 pub use admin::serve_admin;
 pub use client::serve_client;
+
+#[doc(hidden)]
+pub use crate::aliases::transport_server::*;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
@@ -69,21 +66,6 @@ fn settings() -> Server {
 }
 
 /// Serves the peer port. It has no health or reflection, because only peers should use it.
-///
-/// # Errors
-/// The listener failed.
-pub async fn serve_peers(
-    listener: impl Into<Listener>,
-    node: ClusterNode,
-    identity: ClusterIdentity,
-    calls: Arc<CallMetrics>,
-    on_storage_error: OnStorageError,
-    stop: watch::Receiver<bool>,
-) -> Result<(), ServeError> {
-    serve_peer_service(listener, Peers::new(node, identity, calls, on_storage_error, stop.clone()), stop).await
-}
-
-/// Like [`serve_peers`], for a service that the caller has set up.
 ///
 /// # Errors
 /// The listener failed.

@@ -5,7 +5,7 @@ use prost::Message;
 use stampede::proto::admin::ExportLogRequest;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::storage::{LogEntry, log_entry};
-use stampede::storage::{DataDir, LogPosition, LogRecord, LogStore, LogWrite, RocksLog};
+use stampede::storage::{DataDir, LogPosition, LogRecord, LogStore, LogWrite, MemoryBudget, RocksLog};
 
 use crate::harness::{Cluster, until};
 
@@ -25,7 +25,8 @@ fn running_alone() -> Cluster {
 
 /// Modifies the log of a stopped node. All writes are complete on return.
 fn with_log(cluster: &Cluster, work: impl FnOnce(&RocksLog)) {
-    let (log, _ledger) = DataDir::open(&cluster.data_dir(1), 1).unwrap().open_stores().unwrap();
+    let (log, _ledger) =
+        DataDir::open(&cluster.data_dir(1), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     work(&log);
 }
 

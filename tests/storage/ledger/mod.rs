@@ -10,8 +10,8 @@ use stampede::domain::{
 };
 use stampede::limits;
 use stampede::storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger,
-    StorageError, codec,
+    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, MemoryBudget,
+    RocksLedger, StorageError, codec,
 };
 
 use crate::support::{
@@ -239,7 +239,7 @@ async fn recent_digests_are_bounded() {
 #[tokio::test]
 async fn applies_lost_in_power_cut_are_replayed_from_log() {
     let (dir, after_cut, all) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), entries(7, 57));
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     let record =
         |(index, entry): (u64, &CommittedEntry)| LogRecord { index, bytes: codec::encode_entry(&entry.position, &entry.body) };
     write(&log, LogWrite::Append((0..).zip(&all).map(record).collect())).unwrap();
@@ -250,7 +250,7 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
         std::process::Command::new("cp").arg("-R").arg(dir.path().join(".")).arg(after_cut.path()).status().unwrap().success()
     );
 
-    let (log, ledger) = DataDir::open(after_cut.path(), 1).unwrap().open_stores().unwrap();
+    let (log, ledger) = DataDir::open(after_cut.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     assert_eq!(ledger.meta(), Twin::of(&all[..50]).meta);
     assert_sound(&ledger);
     for record in log.read(50..57).await.unwrap() {

@@ -16,7 +16,9 @@ use crate::limits;
 use crate::storage::audit::{AuditRecord, ReplayError, difference};
 use crate::storage::codec::{corrupt, decode_audit_record};
 use crate::storage::files::io;
-use crate::storage::{AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, RocksLedger, StorageError};
+use crate::storage::{
+    AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget, RocksLedger, StorageError,
+};
 
 pub(super) struct DiskReplay {
     pub(super) ledger: RocksLedger,
@@ -27,7 +29,7 @@ pub(super) struct DiskReplay {
 
 impl DiskReplay {
     pub(super) fn open(dir: &Path) -> Result<Self, StorageError> {
-        let ledger = RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"))?;
+        let ledger = RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())?;
         if ledger.meta().cluster.level > FeatureLevel::LATEST {
             return Err(StorageError::Unusable(format!("{} has a feature level that this program lacks", dir.display())));
         }
