@@ -1,5 +1,5 @@
 # Every target installs what it needs. Start with `make drill` and `make test`; `make help` lists the
-# rest, and docs/development.md explains the profiles and where RocksDB comes from.
+# rest, and docs/reference/development.md explains the profiles and where RocksDB comes from.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -215,7 +215,7 @@ fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=st
 	  --message-format json-render-diagnostics | sed -n 's/.*"executable":"\([^"]*\/stampede-[0-9a-f]*\)".*/\1/p'); \
 	for target in $(FUZZ_TARGET); do \
 	  name=$$("$$tests" --list | sed -n "s/\(.*::fuzz_$$target\): test/\1/p"); folder=$(CARGO_TARGET_DIR)/fuzz/$$target; \
-	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/development.md." >&2; exit 1; }; \
+	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/reference/development.md." >&2; exit 1; }; \
 	  mkdir -p "$$folder"; \
 	  FUZZ_DIR=$$folder FUZZ_SECONDS=$(FUZZ_SECONDS) "$$tests" --exact "$$name" --nocapture >"$$folder/log" 2>&1 || \
 	    { tail -n 30 "$$folder/log"; echo "To repeat it: FUZZ_INPUT=<that file> make unit TEST=fuzz_$$target"; exit 1; }; \

@@ -1,5 +1,5 @@
 # Three nodes, Prometheus with the rules and alerts, and Grafana with the dashboards, on one
-# machine. See docs/deploy.md.
+# machine. See docs/operate/deploy.md.
 #
 # `make image` builds the nodes' image. The nodes require TLS and enforce roles. Ports are
 # published on loopback only, because the serial key is public and Prometheus has no login. The

@@ -110,8 +110,9 @@ pub(crate) mod operations_node {
 
     #[deprecated(since = "0.3.0", note = "use `read_keys`, which also reads `serials.more_key_files`")]
     pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
-        serial_key::read(&config.serials.key_file)
-            .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))
+        serial_key::read(&config.serials.key_file).map_err(|problem| {
+            Failure::new(Code::Configuration, problem, "see docs/operate/deploy.md for how to generate a key")
+        })
     }
 }
 

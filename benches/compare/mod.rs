@@ -1,4 +1,5 @@
-//! Comparison with PostgreSQL and etcd at the same work; docs/benchmarks.md has the method.
+//! Comparison with PostgreSQL and etcd at the same work; docs/reference/benchmarks.md has the
+//! method.
 //!
 //! The systems take turns at each load, so that a change in the machine's speed affects all alike.
 //! Every measurement has a new cluster, and only one cluster runs at a time.

@@ -2,7 +2,7 @@
 //!
 //! A level names the commands, rules and stored forms that are in force. It is replicated state and
 //! only rises, so every replica, and every later replay, decides an entry by the same rules.
-//! `docs/compatibility.md` says how to add a feature.
+//! `docs/reference/compatibility.md` says how to add a feature.
 
 use std::fmt;
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Exit codes, documented in `docs/cli.md`. Scripts depend on the numbers.
+/// Exit codes, documented in `docs/reference/cli.md`. Scripts depend on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Code {

@@ -1,5 +1,5 @@
-//! The five failures of September 2024 (`docs/guarantees.md`), as an integrator would meet them.
-//! Each is either impossible or immediately visible.
+//! The five failures of September 2024 (`docs/concepts/guarantees.md`), as an integrator would meet
+//! them. Each is either impossible or immediately visible.
 
 use serde_json::Value;
 

@@ -42,7 +42,7 @@ fn sample_key_is_valid_and_marked_for_development() {
 
 #[test]
 fn every_exit_code_is_documented() {
-    let page = std::fs::read_to_string(folder().join("../docs/cli.md")).unwrap();
+    let page = std::fs::read_to_string(folder().join("../docs/reference/cli.md")).unwrap();
     for code in Code::ALL {
         assert!(page.contains(&format!("\n| {} | ", code.number())), "{code:?}");
     }

@@ -57,9 +57,9 @@ fn links_and_paths_in_the_manual_exist() {
 
 #[test]
 fn broken_links_anchors_and_paths_are_found() {
-    let page = "docs/development.md";
-    assert_eq!(broken(page, "[a](../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"), Vec::<String>::new());
-    assert_eq!(broken(page, "[a](README.md) [b](install.md#profiles) ![c](no.png) `src/no.rs`").len(), 4);
+    let page = "docs/reference/development.md";
+    assert_eq!(broken(page, "[a](../../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"), [""; 0]);
+    assert_eq!(broken(page, "[a](README.md) [b](cli.md#profiles) ![c](no.png) `src/no.rs`").len(), 4);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::source::{CODE, SOURCES, assert_clean, files_under, read};
 
-/// Phrases that have a standard equivalent. `docs/glossary.md` has the project's terms.
+/// Phrases that have a standard equivalent. `docs/reference/glossary.md` has the project's terms.
 const BANNED: [(&[&str], &str); 14] = [
     (&["turn away", "turns away", "turned away", "turning away"], "shed, reject"),
     (&["let in", "lets in"], "admit"),

@@ -16,7 +16,7 @@ use crate::host::bit_flip::{BitFlips, tear};
 use crate::limits;
 use crate::scenario::FaultKind;
 
-/// The node's exit code for corrupt data on its disk (`docs/cli.md`).
+/// The node's exit code for corrupt data on its disk (`docs/reference/cli.md`).
 const STORAGE_CORRUPT: i32 = 21;
 
 impl Injection<'_> {

@@ -12,7 +12,7 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;
 
-/// The node's exit code for a failed read, write or sync (`docs/cli.md`).
+/// The node's exit code for a failed read, write or sync (`docs/reference/cli.md`).
 pub(super) const STORAGE_IO: i32 = 20;
 
 /// A leader with low disk space steps down. If all disks are low, new orders are rejected.

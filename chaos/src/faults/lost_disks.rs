@@ -16,7 +16,8 @@ use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 
-/// The node's exit code for a configuration error, here a missing node id (`docs/cli.md`).
+/// The node's exit code for a configuration error, here a missing node id
+/// (`docs/reference/cli.md`).
 const CONFIGURATION: i32 = 9;
 
 impl Injection<'_> {

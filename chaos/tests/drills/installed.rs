@@ -35,7 +35,8 @@ fn programs(scratch: &Path) -> PathBuf {
     scratch.to_owned()
 }
 
-/// Packs the programs, then verifies and unpacks the archive as docs/install.md says. Returns the prefix.
+/// Packs the programs, then verifies and unpacks the archive as docs/operate/install.md says.
+/// Returns the prefix.
 fn install(scratch: &Path) -> PathBuf {
     let (dist, prefix) = (scratch.join("dist"), scratch.join("a prefix"));
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci/dist");

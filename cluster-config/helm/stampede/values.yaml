@@ -1,4 +1,4 @@
-# docs/kubernetes.md is the manual. RELEASE below stands for the name of the Helm release.
+# docs/operate/kubernetes.md is the manual. RELEASE below stands for the name of the Helm release.
 
 # Required: the image that `make image` built, with its registry and its tag or digest.
 image: ""

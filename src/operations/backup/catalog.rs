@@ -33,7 +33,7 @@ async fn read_owner(target: &Target) -> Result<Option<Owner>, Failure> {
     let owner =
         target.get_up_to(OWNER, BACKUP_MANIFEST_BYTES_MAX).await?.map(|bytes| decode_versioned(&what, &bytes)).transpose();
     owner.map_err(|failure| match failure.code {
-        Code::VerificationFailed => Failure { next: "rewrite it as docs/backup.md shows".to_owned(), ..failure },
+        Code::VerificationFailed => Failure { next: "rewrite it as docs/operate/backup.md shows".to_owned(), ..failure },
         _ => failure,
     })
 }

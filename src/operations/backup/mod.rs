@@ -1,6 +1,6 @@
 //! Backups: writing them to a target, verifying them and pruning them.
 //!
-//! `docs/backup.md` describes the format. A target holds one cluster:
+//! `docs/operate/backup.md` describes the format. A target holds one cluster:
 //!
 //! ```text
 //! cluster.json                 the cluster that owns the target

@@ -21,7 +21,7 @@ pub(super) fn client(bucket: &str) -> Result<AmazonS3, Failure> {
     let builder = configure(variables)?.with_bucket_name(bucket);
     crate::transport::security::install_provider();
     builder.build().map_err(|error| {
-        let next = "check the AWS_* variables and the machine's CA certificates; see docs/backup.md";
+        let next = "check the AWS_* variables and the machine's CA certificates; see docs/operate/backup.md";
         Failure::new(Code::Configuration, format!("cannot set up S3: {}", super::target::describe(&error)), next)
     })
 }
@@ -42,7 +42,7 @@ fn configure(variables: impl Iterator<Item = (String, String)>) -> Result<Amazon
     }
     // Without any of them, the library would ask the instance metadata address on its own.
     if !CREDENTIALS.iter().any(|keys| keys.iter().all(|key| builder.get_config_value(key).is_some())) {
-        let next = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; docs/backup.md lists the other sources";
+        let next = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; docs/operate/backup.md lists the other sources";
         return Err(Failure::new(Code::Configuration, "the environment has no credentials for S3", next));
     }
     let endpoint = builder.get_config_value(&Key::S3Endpoint).or_else(|| builder.get_config_value(&Key::Endpoint));

@@ -54,7 +54,7 @@ use self::credentials::Credentials;
 use self::output::Format;
 use super::exit::{self, Code, Failure};
 
-/// Summary for `--help` and the manual page. `docs/cli.md` has the details.
+/// Summary for `--help` and the manual page. `docs/reference/cli.md` has the details.
 const EXIT_CODES: &str = "\
 Exit codes:
    0  success

@@ -138,8 +138,8 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
             warnings.push(format!("{exposed}: {exposure} (security.insecure = true)"));
         } else {
             problems.push(format!(
-                "{exposed}, and {exposure}: require TLS with security.tls_dir (see docs/security.md), listen on 127.0.0.1, or \
-                 set security.insecure = true and keep the network private"
+                "{exposed}, and {exposure}: require TLS with security.tls_dir (see docs/operate/security.md), listen on \
+                 127.0.0.1, or set security.insecure = true and keep the network private"
             ));
         }
     }

@@ -32,7 +32,8 @@ pub(super) fn start(
     if config.backup.target.is_empty() {
         return Ok(());
     }
-    let invalid = |problem| Failure::new(Code::Configuration, format!("backup.target: {problem}"), "see docs/backup.md");
+    let invalid =
+        |problem| Failure::new(Code::Configuration, format!("backup.target: {problem}"), "see docs/operate/backup.md");
     let location: Location = config.backup.target.parse().map_err(invalid)?;
     // Wrong S3 settings stop the start. An unavailable target does not, because it may come back.
     if matches!(location, Location::S3 { .. }) {

@@ -149,8 +149,9 @@ async fn serve_and_stop(
 /// # Errors
 /// A file cannot be read, or holds no key of its own.
 pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
-    let (keys, has_development_key) = serial_key::read_all(&config.serials)
-        .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))?;
+    let (keys, has_development_key) = serial_key::read_all(&config.serials).map_err(|problem| {
+        Failure::new(Code::Configuration, problem, "see docs/operate/deploy.md for how to generate a key")
+    })?;
     if has_development_key {
         tracing::warn!(event = "development_key", "a serial key is marked as a development key: anyone can forge codes");
     }

@@ -28,7 +28,11 @@ use crate::transport::{ClusterNode, Listener};
 pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
     let refused = |key: &'static str| {
         move |problem| {
-            Failure::new(Code::Configuration, format!("{key}: {problem}"), "see `stampede cert inspect` and docs/security.md")
+            Failure::new(
+                Code::Configuration,
+                format!("{key}: {problem}"),
+                "see `stampede cert inspect` and docs/operate/security.md",
+            )
         }
     };
     let node = config.security.tls_dir.as_deref().map(tls_dir::of_node).transpose().map_err(refused("security.tls_dir"))?;

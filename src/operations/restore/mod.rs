@@ -2,7 +2,7 @@
 //!
 //! Both sources are sequences of audit records. They are replayed into the data directory of one
 //! new node, which verifies them, and the serial rule of [`crate::domain::restore`] is appended.
-//! `docs/disaster-recovery.md` has the procedure.
+//! `docs/operate/disaster-recovery.md` has the procedure.
 
 pub mod from_backup;
 mod rebuild;

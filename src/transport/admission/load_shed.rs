@@ -1,5 +1,5 @@
 //! Load shedding: rejects excess calls before any work is spent on them (G10 in
-//! `docs/guarantees.md`), and applies the body limits to the others.
+//! `docs/concepts/guarantees.md`), and applies the body limits to the others.
 //!
 //! The proposal queue has its own limits (`consensus::admission`), but by the time a call gets
 //! there it has already cost its memory and most of its CPU time. When calls arrive faster than

@@ -1,4 +1,4 @@
-//! TLS, authentication and authorization. `docs/security.md` has the threat model.
+//! TLS, authentication and authorization. `docs/operate/security.md` has the threat model.
 //!
 //! A connection is trusted while its certificate chains to a current CA and has not expired
 //! (`stream`). A call is allowed if its credentials name a role that `table` lists for the method

@@ -219,7 +219,7 @@ fn commands_of_the_guide_print_what_it_says() {
         return;
     }
     let cluster = Cluster::running();
-    let script = blocks("docs/integrating.md", "## A purchase, step by step").concat();
+    let script = blocks("docs/integrate/integrating.md", "## A purchase, step by step").concat();
     let script = script.replace("127.0.0.1:7700", &cluster.client_address(1));
     let printed = succeeds(client(&cluster, "bash").args(["-euo", "pipefail", "-c", &script]));
     let expected: Vec<&str> = script.lines().filter_map(|line| line.strip_prefix("# ")).collect();

@@ -1,5 +1,5 @@
-//! The procedures of `docs/kubernetes.md` with real pods, in the order of a cluster's life. They are
-//! one test because starting Kubernetes takes longer than most of them.
+//! The procedures of `docs/operate/kubernetes.md` with real pods, in the order of a cluster's life.
+//! They are one test because starting Kubernetes takes longer than most of them.
 
 use std::fs::{self, File};
 use std::process::{Command, Stdio};

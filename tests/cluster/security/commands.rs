@@ -18,7 +18,7 @@ fn run(cluster: &Cluster, line: &str) -> Output {
 
 #[test]
 fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
-    let (cluster, manual) = (Cluster::new(1), repository_file("docs/security.md"));
+    let (cluster, manual) = (Cluster::new(1), repository_file("docs/operate/security.md"));
     let lines: Vec<_> = manual.split("```").nth(1).unwrap().lines().filter_map(|line| line.strip_prefix("stampede ")).collect();
     let outputs: Vec<_> = lines.iter().map(|line| assert_ok(&run(&cluster, line))).collect();
     assert_eq!(outputs[3][0]["admin"], json!(["node1.example:7703", "node2.example:7703", "node3.example:7703"]));

@@ -98,7 +98,7 @@ fn grpcurl_connects_as_the_manual_says() {
     }
     let (cluster, ca) = secure(1);
     cluster.json(None, &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()]);
-    let manual = repository_file("docs/security.md");
+    let manual = repository_file("docs/operate/security.md");
     let example = manual.split("```sh\n").find(|block| block.starts_with("grpcurl")).unwrap().split("```").next().unwrap();
     let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
     let (header, folder) = (r#"-H "authorization: Bearer $(cat shop.key)""#, ca.client("portal", "shop"));

@@ -8,7 +8,7 @@ pub(crate) type Facts = BTreeSet<String>;
 
 /// Closes every failure message of the guard.
 pub(crate) const ADVICE: &str = "Users of a release depend on this. Restore it, and add any replacement beside it; do not \
-                                 edit the recording. See docs/compatibility.md.";
+                                 edit the recording. See docs/reference/compatibility.md.";
 
 /// The release that this run records. The variable has no `STAMPEDE_` prefix because nodes reject unknown ones.
 pub(crate) fn recorded_release() -> Option<String> {

@@ -85,7 +85,7 @@ fn nothing_new_is_public() {
     let new: Vec<_> = today.iter().filter(is_new).map(|(name, files)| format!("{name}, in one of {files:?}")).collect();
     assert!(
         new.is_empty(),
-        "\nNewly public:\n  {}\nMake it `pub(crate)`, or export it only from `testing`. See docs/compatibility.md.\n",
+        "\nNewly public:\n  {}\nMake it `pub(crate)`, or export it only from `testing`. See docs/reference/compatibility.md.\n",
         new.join("\n  ")
     );
 }

@@ -20,7 +20,7 @@ use crate::support::has;
 
 /// Series that Prometheus itself provides.
 const PROMETHEUS_SERIES: [&str; 2] = ["up", "ALERTS"];
-/// Series that the drill tool serves while it runs (`docs/monitoring.md`).
+/// Series that the drill tool serves while it runs (`docs/operate/monitoring.md`).
 const DRILL_SERIES: [&str; 2] = ["stampede_drill_active", "stampede_drill_faults_total"];
 /// The watchdog tests the alerting pipeline. It always fires and has no value to report.
 const WATCHDOG: &str = "StampedeWatchdog";

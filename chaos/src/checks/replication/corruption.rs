@@ -17,8 +17,8 @@ use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::stats::MS;
 
-/// The node's exit codes (`docs/cli.md`) for data that is corrupted, and for data that does not
-/// belong to the node.
+/// The node's exit codes (`docs/reference/cli.md`) for data that is corrupted, and for data that
+/// does not belong to the node.
 const CORRUPT: i32 = 21;
 const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.

@@ -1,8 +1,8 @@
 //! The REST client: the unary calls of the public API as JSON over HTTP/1.1.
 //!
-//! It is written from `docs/rest.md`. `share` chooses the calls, `request` and `response` convert
-//! them, and `messages` reads the JSON strictly. A response is classified as its gRPC form would
-//! be, so the checks treat both alike.
+//! It is written from `docs/integrate/rest.md`. `share` chooses the calls, `request` and `response`
+//! convert them, and `messages` reads the JSON strictly. A response is classified as its gRPC form
+//! would be, so the checks treat both alike.
 
 mod messages;
 mod request;

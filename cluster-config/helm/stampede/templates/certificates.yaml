@@ -1,6 +1,6 @@
 {{- $manager := .Values.tls.certManager }}
 {{- if $manager.issuerRef.name }}
-{{- /* Each holder's identity, as docs/security.md defines it. Only what is used is issued. */}}
+{{- /* Each holder's identity, as docs/operate/security.md defines it. Only what is used is issued. */}}
 {{- $identities := dict "node" "node" }}
 {{- if and .Values.init .Release.IsInstall }}{{ $_ := set $identities "init" "operator/init" }}{{ end }}
 {{- if .Values.backup.target }}{{ $_ := set $identities "backup" "auditor/backup" }}{{ end }}

@@ -23,7 +23,7 @@
 {{- $running := int .spec.replicas }}
 {{- range untilStep $running $count 1 }}
 {{- if and $running (not (has (toString .) $joined)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $.Release.Name .))) }}
-{{- fail (printf "nodes.count adds pod %d, which can only join with a token: add %d to nodes.joined, as \"Add a node\" in docs/kubernetes.md describes" . .) }}
+{{- fail (printf "nodes.count adds pod %d, which can only join with a token: add %d to nodes.joined, as \"Add a node\" in docs/operate/kubernetes.md describes" . .) }}
 {{- end }}
 {{- end }}
 {{- end }}

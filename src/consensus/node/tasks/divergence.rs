@@ -1,4 +1,4 @@
-//! Replica divergence detection (G8 in `docs/guarantees.md`).
+//! Replica divergence detection (G8 in `docs/concepts/guarantees.md`).
 //!
 //! Each member periodically asks all others for their state digest at its own applied index. The
 //! digest of a majority of the voters is taken as correct. A node with a different digest takes

@@ -85,7 +85,7 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
     ]);
     print_loss(format, record, &restored.loss);
     output::note_lines(&format!(
-        "Next, as docs/disaster-recovery.md describes:\n  \
+        "Next, as docs/operate/disaster-recovery.md describes:\n  \
          1. Make sure that no old node can start again, and give backup.target a new location.\n  \
          2. Start node {} on this directory, and the other members on empty ones.\n  \
          3. Run `stampede init` on node {0}.\n  \

@@ -18,8 +18,10 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
             "only one change can run at a time: check `stampede member list`, and repeat the command that started it",
         ),
         ("TLS_REQUIRED", _) => (Code::Denied, "pass --tls-dir, or choose a context with `stampede context use`"),
-        ("CREDENTIALS_INVALID", _) => (Code::Denied, "pass a client's --tls-dir or an --api-key-file: see docs/security.md"),
-        ("NOT_PERMITTED", _) => (Code::Denied, "use the credentials of a role that may do this: see docs/security.md"),
+        ("CREDENTIALS_INVALID", _) => {
+            (Code::Denied, "pass a client's --tls-dir or an --api-key-file: see docs/operate/security.md")
+        }
+        ("NOT_PERMITTED", _) => (Code::Denied, "use the credentials of a role that may do this: see docs/operate/security.md"),
         ("KEYS_FULL", _) => {
             (Code::RefusedForSafety, "revoke the keys that are unused, or replace the CA: see `stampede key list`")
         }
@@ -42,7 +44,7 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
             Code::RefusedForSafety,
             "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
         ),
-        ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
+        ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/operate/serial-key.md"),
         ("POSITION_AHEAD" | "POSITION_GONE", _) => {
             (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
         }

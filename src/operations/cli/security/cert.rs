@@ -119,7 +119,7 @@ impl IssueArgs {
 }
 
 fn refused(problem: String) -> Failure {
-    Failure::new(Code::VerificationFailed, problem, "docs/security.md says what each file must contain")
+    Failure::new(Code::VerificationFailed, problem, "docs/operate/security.md says what each file must contain")
 }
 
 fn print(format: Format, files: &[PathBuf]) -> Result<(), Failure> {

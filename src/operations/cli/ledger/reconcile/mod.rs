@@ -109,7 +109,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     reconciliation.report(args.summary, log_index).await?;
     let (recordable, sums) = (reconciliation.recordable, reconciliation.sums);
     let mut open: u64 = sums[Verdict::MissingInLedger as usize..NOT_COMPARED].iter().map(|sum| sum.payments).sum();
-    let mut next = "docs/reconciliation.md says what to do for each";
+    let mut next = "docs/finance/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
         let question =
             format!("Record {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
@@ -118,7 +118,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         }
         open -= reconciliation.apply(args.fee_max_idr.unwrap_or(0)).await?;
     } else if recordable.payments > 0 {
-        next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
+        next = "--apply records the missing payments that have no problem; docs/finance/reconciliation.md explains the others";
     }
     if open == 0 {
         Ok(())
