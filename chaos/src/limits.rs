@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::scenario::Share;
+use crate::util::share::Share;
 
 #[doc(hidden)]
 pub use crate::aliases::limits::*;

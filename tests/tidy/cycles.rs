@@ -1,10 +1,15 @@
-//! Import cycles: two sibling folders never depend on each other, directly or through other siblings.
+//! Import cycles: two sibling folders never depend on each other, directly or through other
+//! siblings. In some folders the same holds for the files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use syn::visit::{self, Visit};
 
 use super::source::{SOURCES, assert_clean, files_under, parse, read, without_tests};
+
+/// Folders in which sibling files must not import each other either. `/**` includes every folder
+/// below.
+const ACYCLIC_FILES: [&str; 3] = ["chaos/src", "chaos/src/checks/**", "chaos/src/history/**"];
 
 /// Path of a module or an item from the crate root.
 type Path = Vec<String>;
@@ -55,9 +60,16 @@ fn absolute(module: &[String], written: &[String]) -> Path {
     path
 }
 
-/// Returns the pairs of sibling folders that reach each other. `files` maps paths below a crate's
-/// source folder to their text.
-fn cycles(files: &BTreeMap<String, String>) -> Vec<String> {
+/// Whether the rule holds for this file's module: it is a folder, or lies in [`ACYCLIC_FILES`].
+fn must_be_acyclic(path: &str) -> bool {
+    let (folder, name) = path.rsplit_once('/').unwrap();
+    let covers = |rule: &str| rule.strip_suffix("**").map_or(folder == rule, |tree| path.starts_with(tree));
+    name == "mod.rs" || ACYCLIC_FILES.into_iter().any(covers)
+}
+
+/// Returns the pairs of sibling modules that reach each other, where the rule holds for both.
+/// `files` maps paths below the crate's folder `source` to their text.
+fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
     let module_of = |file: &str| -> Path {
         file.trim_end_matches(".rs").split('/').filter(|name| !["mod", "lib"].contains(name)).map(str::to_owned).collect()
     };
@@ -86,8 +98,9 @@ fn cycles(files: &BTreeMap<String, String>) -> Vec<String> {
         }
     }
 
-    let folders: Vec<Path> = files.keys().filter(|file| file.ends_with("/mod.rs")).map(|file| module_of(file)).collect();
-    let pairs = folders.iter().flat_map(|a| folders.iter().filter(move |b| a < *b).map(move |b| (a, b)));
+    let checked = files.keys().filter(|file| must_be_acyclic(&format!("{source}/{file}")));
+    let checked: Vec<Path> = checked.map(|file| module_of(file)).collect();
+    let pairs = checked.iter().flat_map(|a| checked.iter().filter(move |b| a < *b).map(move |b| (a, b)));
     let cyclic = pairs.filter(|(a, b)| reaches(&edges, a, b) && reaches(&edges, b, a));
     cyclic.map(|(a, b)| format!("{} and {} import each other", a.join("/"), b.join("/"))).collect()
 }
@@ -101,13 +114,13 @@ fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bo
 }
 
 #[test]
-fn folders_do_not_import_each_other() {
+fn siblings_do_not_import_each_other() {
     // Tests may use anything, and the aliases of released paths point everywhere.
     let is_exempt = |file: &str| file.split(['/', '.']).any(|name| ["tests", "fixtures", "aliases"].contains(&name));
     for source in SOURCES {
         let files = files_under(&[source], "rs").into_iter().filter(|path| !is_exempt(path));
         let files = files.map(|path| (path[source.len() + 1..].to_owned(), read(&path))).collect();
-        assert_clean(&cycles(&files).iter().map(|cycle| format!("{source}: {cycle}")).collect::<Vec<_>>());
+        assert_clean(&cycles(source, &files).iter().map(|cycle| format!("{source}: {cycle}")).collect::<Vec<_>>());
     }
 }
 
@@ -121,8 +134,20 @@ fn cycle_through_a_file_and_a_reexport_is_found() {
             ("b/inner.rs", "use super::super::{bridge, other};"),
             ("bridge.rs", bridge),
         ];
-        cycles(&files.map(|(path, text)| (path.to_owned(), text.to_owned())).into())
+        cycles("src", &files.map(|(path, text)| (path.to_owned(), text.to_owned())).into())
     };
     assert_eq!(with("use crate::A;"), ["a and b import each other"]);
     assert_eq!(with("#[cfg(test)]\nmod tests { use crate::A; }"), Vec::<String>::new());
+}
+
+#[test]
+fn cycle_between_files_is_found_in_the_listed_folders() {
+    let within = |folder: &str| {
+        let files = [("a.rs", "use super::b::B;"), ("b.rs", "use super::a::A;")];
+        cycles("chaos/src", &files.map(|(name, text)| (format!("{folder}{name}"), text.to_owned())).into())
+    };
+    assert_eq!(within(""), ["a and b import each other"]);
+    assert_eq!(within("history/"), ["history/a and history/b import each other"]);
+    assert_eq!(within("checks/ledger/"), ["checks/ledger/a and checks/ledger/b import each other"]);
+    assert_eq!(within("traffic/"), Vec::<String>::new());
 }

@@ -170,7 +170,7 @@ fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPaymen
     let is_first = |command: &&Command| !command.reply.replayed && command.reply.answer.has_effect();
     let logged = case.lot.commands.iter().filter(is_first);
     let logged = logged.filter_map(|command| of(&command.request, command.place.log_index));
-    let accepted = case.lot.ops.iter().filter_map(|op| of(&op.invoke.request, accepted_at(op)?));
+    let accepted = case.lot.ops.iter().filter_map(|op| of(&op.invoke.request, op.accepted_at()?));
     let mut taken = case.lot.map();
     taken.extend(accepted.chain(logged));
     taken
@@ -194,14 +194,6 @@ fn calls_about(case: &Case, name: &PaymentName) -> Vec<u64> {
 
 fn text(name: &PaymentName) -> String {
     format!("{}/{}", name.gateway, name.payment_id)
-}
-
-/// The log index at which the call was accepted.
-fn accepted_at(op: &Op) -> Option<u64> {
-    match &op.known()?.outcome {
-        Outcome::Written(written) => Some(written.receipt.place.log_index),
-        _ => None,
-    }
 }
 
 /// Whether the payment has all the stamps that were ordered, or a refund.

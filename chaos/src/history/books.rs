@@ -1,7 +1,7 @@
 //! The books of the simulated payment provider, which the checker compares with the ledger.
 
 use super::payments::ReversalKind;
-use super::record::{OpId, OrderId, PaymentName, Text};
+use super::values::{OpId, OrderId, PaymentName, Text};
 
 /// One entry in the books.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,7 +1,7 @@
 //! History records about the cluster: injected faults, process events and status samples.
 
 use super::observed::LedgerTotals;
-use super::record::Text;
+use super::values::Text;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultStage {

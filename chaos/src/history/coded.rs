@@ -2,9 +2,8 @@
 //!
 //! Every read is bounded by its input. Bytes that do not decode are corruption, never a default.
 
+use ecow::EcoString;
 use smallvec::SmallVec;
-
-use super::record::Text;
 
 /// Values for which a list makes room before they are there: a damaged count must run out of bytes,
 /// not of memory.
@@ -133,7 +132,7 @@ impl<const N: usize> Coded for [u8; N] {
     }
 }
 
-impl Coded for Text {
+impl Coded for EcoString {
     fn put(&self, out: &mut Vec<u8>) {
         put_bytes(self.as_bytes(), out);
     }

@@ -17,6 +17,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::live::{EarlierRun, LiveFacts};
+
 /// Where runs go unless they are told otherwise, from where the tool was started.
 pub const DRILLS: &str = "target/drills";
 /// Of `run.json`.
@@ -147,7 +149,7 @@ pub struct RunFacts {
     pub serial_key: String,
     /// Absent unless the run had a ledger of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub live: Option<super::LiveFacts>,
+    pub live: Option<LiveFacts>,
     #[serde(default)]
     pub bounds: Bounds,
     /// Faults that must have landed for the run to mean anything.
@@ -354,4 +356,22 @@ pub struct RequiredFault {
     /// landed for it to count.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rounds: Vec<Vec<u32>>,
+}
+
+impl EarlierRun {
+    fn path(folder: &RunFolder) -> PathBuf {
+        folder.root().join("earlier-runs.json")
+    }
+
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_all(runs: &[Self], folder: &RunFolder) -> io::Result<()> {
+        fs::write(Self::path(folder), serde_json::to_string_pretty(runs)?)
+    }
+
+    /// # Errors
+    /// The file is missing or damaged.
+    pub fn read_all(folder: &RunFolder) -> io::Result<Vec<Self>> {
+        Ok(serde_json::from_slice(&fs::read(Self::path(folder))?)?)
+    }
 }

@@ -2,7 +2,7 @@
 //! `as_of` record what it stands for: the last record of the earlier pages, and their log index.
 
 use super::observed::OrderState;
-use super::record::{OrderId, PaymentName, Text};
+use super::values::{OrderId, PaymentName, Text};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OrderList {

@@ -1,12 +1,9 @@
 //! Records of a live drill: where its ledger began, the real ledger's totals, and its retries of
 //! earlier drills' requests.
 
-use std::io;
-use std::path::PathBuf;
-
 use serde::{Deserialize, Serialize};
 
-use super::{LedgerTotals, RunFolder};
+use super::observed::LedgerTotals;
 
 /// `live` in `run.json`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,22 +45,4 @@ pub struct Retried {
     pub request: String,
     pub first: String,
     pub again: String,
-}
-
-impl EarlierRun {
-    fn path(folder: &RunFolder) -> PathBuf {
-        folder.root().join("earlier-runs.json")
-    }
-
-    /// # Errors
-    /// The file cannot be written.
-    pub fn write_all(runs: &[Self], folder: &RunFolder) -> io::Result<()> {
-        std::fs::write(Self::path(folder), serde_json::to_string_pretty(runs)?)
-    }
-
-    /// # Errors
-    /// The file is missing or damaged.
-    pub fn read_all(folder: &RunFolder) -> io::Result<Vec<Self>> {
-        Ok(serde_json::from_slice(&std::fs::read(Self::path(folder))?)?)
-    }
 }

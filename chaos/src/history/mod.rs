@@ -12,7 +12,6 @@ mod codec;
 pub mod coded;
 pub mod delimited;
 pub mod folder;
-mod ids;
 pub mod lists;
 mod live;
 pub mod observed;
@@ -21,6 +20,7 @@ pub mod payments;
 pub mod reader;
 pub mod record;
 pub mod restore;
+mod values;
 pub mod wire;
 pub mod writer;
 
@@ -28,7 +28,6 @@ pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use folder::{Bounds, BulkFacts, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
-pub use ids::{order_id, order_text, series_code, series_text};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use live::{EarlierRun, LiveFacts, RealTotals, Retried};
 pub use observed::{
@@ -45,6 +44,7 @@ pub use record::{
     Read, ReadAnswer, Receipt, Record, Request, Return, SeriesCode, Text, WriteAnswer, Written,
 };
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
+pub use values::{order_id, order_text, series_code, series_text};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};
 
 #[doc(hidden)]

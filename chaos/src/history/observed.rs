@@ -2,7 +2,8 @@
 
 use super::payment_id::PaymentId;
 use super::payments::ReversalSeen;
-use super::record::{OrderId, PaymentName, Place, SeriesCode, Text};
+pub use super::values::PaymentOutcome;
+use super::values::{OrderId, PaymentName, Place, SeriesCode, Text};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum OrderState {
@@ -55,18 +56,6 @@ impl OrderSeen {
         let revoked_idr = self.face_value_idr().wrapping_mul(self.revoked.into());
         if self.state == OrderState::Issued { self.amount_idr.wrapping_sub(revoked_idr) } else { 0 }
     }
-}
-
-/// In the order of the protocol file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum PaymentOutcome {
-    Applied,
-    OrderUnknown,
-    OrderCancelled,
-    OrderVoided,
-    AlreadyPaid,
-    WrongAmount,
-    NoStock,
 }
 
 #[derive(Debug, Clone, PartialEq)]

@@ -1,8 +1,7 @@
 //! Fees, further ids, reversals and corrections, as requests state them and responses show them.
 
-use super::observed::PaymentOutcome;
 use super::payment_id::PaymentId;
-use super::record::{OrderId, PaymentName, Place, Text};
+use super::values::{OrderId, PaymentName, PaymentOutcome, Place, Text};
 
 /// What a report of a payment may state beyond its order and amount.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

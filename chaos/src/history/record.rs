@@ -4,47 +4,13 @@
 //! [`Outcome::Unknown`], never a failure. Times are nanoseconds since the start of the run, on the
 //! tool's single monotonic clock.
 
-use ecow::EcoString;
-
 pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
 use super::live::RealTotals;
 use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
-use super::payment_id::PaymentId;
 use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
-
-/// Short text, kept whole: names, reasons, codes.
-pub type Text = EcoString;
-/// A UUID's bytes.
-pub type OrderId = [u8; 16];
-/// Three ASCII characters.
-pub type SeriesCode = [u8; 3];
-/// SHA-256 of a document.
-pub type Digest = [u8; 32];
-
-/// Names one call of the tool (of a batch: one command). Unique in a run; from 1.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct OpId(pub u64);
-
-/// Where a command stands: log index, then offset within the entry.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
-    pub log_index: u64,
-    pub offset: u32,
-}
-
-impl std::fmt::Display for Place {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}.{}", self.log_index, self.offset)
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct PaymentName {
-    pub gateway: Text,
-    pub payment_id: PaymentId,
-}
+pub use super::values::{Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Record {

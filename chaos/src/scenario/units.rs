@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::util::share::Share;
+
 /// A duration: `"400ms"`, `"5s"`, `"2min"`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(try_from = "String", into = "String")]
@@ -93,62 +95,6 @@ impl From<Rate> for String {
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/s", self.0)
-    }
-}
-
-/// A part of a whole: `"2.5%"`. Kept in parts per million, so that draws from a seed are integer arithmetic.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct Share(u32);
-
-impl Share {
-    pub const WHOLE: u32 = 1_000_000;
-
-    #[must_use]
-    pub const fn from_percent(percent: u32) -> Self {
-        Self(percent * (Self::WHOLE / 100))
-    }
-
-    /// Parts per million.
-    #[must_use]
-    pub const fn ppm(self) -> u32 {
-        self.0
-    }
-}
-
-impl TryFrom<String> for Share {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        let parse = || {
-            let (whole, fraction) = match text.strip_suffix('%')?.trim().split_once('.') {
-                Some((whole, fraction)) => (whole, fraction.to_owned()),
-                None => (text.strip_suffix('%')?.trim(), String::new()),
-            };
-            // Four digits after the point of a percentage are parts per million.
-            let fraction: u32 = if fraction.len() <= 4 { format!("{fraction:0<4}").parse().ok()? } else { return None };
-            whole.parse::<u32>().ok()?.checked_mul(10_000)?.checked_add(fraction)
-        };
-        parse()
-            .filter(|ppm| *ppm <= Self::WHOLE)
-            .map(Self)
-            .ok_or_else(|| format!("\"{text}\" is not a share from 0% to 100%, such as \"2.5%\""))
-    }
-}
-
-impl From<Share> for String {
-    fn from(share: Share) -> Self {
-        share.to_string()
-    }
-}
-
-impl fmt::Display for Share {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, fraction) = (self.0 / 10_000, self.0 % 10_000);
-        match format!("{fraction:04}").trim_end_matches('0') {
-            "" => write!(f, "{whole}%"),
-            digits => write!(f, "{whole}.{digits}%"),
-        }
     }
 }
 

@@ -2,5 +2,6 @@
 
 pub mod hash;
 pub(super) mod print;
+pub(crate) mod share;
 pub mod stats;
 pub mod task_group;

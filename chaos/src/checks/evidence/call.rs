@@ -35,6 +35,14 @@ impl Op {
         self.answers.iter().find(|answer| !matches!(answer.outcome, Outcome::Unknown { .. }))
     }
 
+    /// The log index at which the write was accepted, if it was.
+    pub(crate) fn accepted_at(&self) -> Option<u64> {
+        match &self.known()?.outcome {
+            Outcome::Written(written) => Some(written.receipt.place.log_index),
+            _ => None,
+        }
+    }
+
     #[must_use]
     pub fn id(&self) -> u64 {
         self.invoke.op.0

@@ -260,8 +260,8 @@ fn replayed_response_counts_as_accepted() {
         receipt: Receipt { place: at(5), replayed: true, term: 1 },
         answer: WriteAnswer::Noticed { outcome: PaymentOutcome::Applied },
     };
-    assert_eq!(accepted_at(&call(1, [1, 2], pay("one"), Outcome::Written(replayed))), Some(5));
-    assert_eq!(accepted_at(&call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED"))), None);
+    assert_eq!(call(1, [1, 2], pay("one"), Outcome::Written(replayed)).accepted_at(), Some(5));
+    assert_eq!(call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED")).accepted_at(), None);
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
     let mut undelivered = 0;
     for (name, charge) in charges {
         let calls = case.groups.get(&NaturalId::Payment(name)).map_or(&[][..], SmallVec::as_slice);
-        let accepted = || calls.iter().filter_map(|op| Some((accepted_at(op)?, op.id())));
+        let accepted = || calls.iter().filter_map(|op| Some((op.accepted_at()?, op.id())));
         let ops = || accepted().map(|(_, op)| op).collect::<Vec<u64>>();
         for (node, scan, records) in case.scans() {
             finding.checked += 1;
@@ -130,7 +130,7 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                 continue;
             }
             let calls = case.groups.get(&NaturalId::Settlement(name)).map_or(&[][..], SmallVec::as_slice);
-            let accepted: Vec<u64> = calls.iter().filter(|op| accepted_at(op).is_some()).map(|op| op.id()).collect();
+            let accepted: Vec<u64> = calls.iter().filter(|op| op.accepted_at().is_some()).map(|op| op.id()).collect();
             match records.refunds.get(*name) {
                 None => finding.violated(&accepted, index, || {
                     format!("node {node}: {amount_idr} was paid out for payment {id}, which has no refund due")
@@ -192,7 +192,7 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
     for event in &case.lot.provider {
         let ProviderStep::NoticeAnswered { op, accepted, .. } = event.step else { continue };
         finding.checked += 1;
-        let was_accepted = |call: &Op| accepted_at(call).is_some() || was_lost(case, call);
+        let was_accepted = |call: &Op| call.accepted_at().is_some() || was_lost(case, call);
         if by_id.get(&op.0).is_none_or(|call| was_accepted(call) != accepted && !accepted_late(call, accepted)) {
             let id = &event.payment.payment_id;
             let record = format!("the provider's record of notification {id} (accepted: {accepted})");
@@ -204,14 +204,6 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
 /// Whether the call was accepted in the history that a restore lost.
 fn was_lost(case: &Case, op: &Op) -> bool {
     case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_write(op.id()))
-}
-
-/// The log index at which the call was accepted.
-pub(super) fn accepted_at(op: &Op) -> Option<u64> {
-    match &op.known()?.outcome {
-        Outcome::Written(written) => Some(written.receipt.place.log_index),
-        _ => None,
-    }
 }
 
 /// Whether `op` is this charge's notification and was refused. A different order or amount under

@@ -1,6 +1,5 @@
 //! Part of V7: each payment has the fee that the provider added, and the reversals that it made.
 
-use super::reconciliation::accepted_at;
 use crate::checks::case::NaturalId;
 use crate::checks::{Case, Finding};
 use crate::history::{PaymentName, PaymentSeen, ProviderStep, ReversalKind, Text};
@@ -52,7 +51,7 @@ fn difference(case: &Case, booked: &Booked, seen: &PaymentSeen, applied_index: u
     let recorded: Vec<_> = seen.reversals.iter().map(|one| (&one.reference, one.effect.kind, one.effect.amount_idr)).collect();
     let was_accepted = |(reference, ..): &(&Text, ReversalKind, i64)| {
         let id = NaturalId::Reversal(&seen.payment, reference);
-        case.groups.get(&id).into_iter().flatten().any(|op| accepted_at(op).is_some_and(|index| index <= applied_index))
+        case.groups.get(&id).into_iter().flatten().any(|op| op.accepted_at().is_some_and(|index| index <= applied_index))
     };
     match booked.returns.strip_prefix(recorded.as_slice()) {
         Some(missing) if !missing.iter().any(was_accepted) => Ok(missing.len() as u64),

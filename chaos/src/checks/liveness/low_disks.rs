@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::harness_lag::lag_excuse;
-use super::recovery::due_ns;
-use super::timeline::Window;
+use super::timeline::{Window, due_ns};
 use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding};
 use crate::history::{FaultStage, Purpose};

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::harness_lag::lag_excuse;
-use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, windows, without_majority};
+use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority};
 use super::{low_disks, write_stalls};
 use crate::checks::evidence::{CallSummary, Known};
 use crate::checks::replication::corruption::SIGKILL;
@@ -91,10 +91,6 @@ fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, 
         record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
     }
     first_ns.unwrap_or(u64::MAX)
-}
-
-pub(crate) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
-    from_ns.saturating_add(bound_ms.saturating_mul(MS))
 }
 
 /// Records a missed bound. It counts against the system only if the tool was on time `during` it.

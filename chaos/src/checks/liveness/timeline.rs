@@ -14,6 +14,11 @@ pub use crate::util::stats::MS;
 /// A pause belongs to a kill if it begins within so long after it.
 const PAUSE_HORIZON_NS: u64 = 10_000 * MS;
 
+/// The time at which a bound that starts at `from_ns` expires.
+pub(super) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
+    from_ns.saturating_add(bound_ms.saturating_mul(MS))
+}
+
 /// A write that got its response from a log position, whether executed or refused there. Refusals
 /// count because a healthy cluster also refuses orders for a sold-out series.
 #[derive(Debug, Clone, Copy)]

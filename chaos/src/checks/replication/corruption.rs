@@ -31,13 +31,9 @@ pub(crate) const SIGKILL: i32 = 9;
 /// margin exists because a follower may learn the commit index before it has written the entry.
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 
-pub(crate) fn finding() -> Finding {
-    Finding::of(Invariant::DiskFaults)
-}
-
 #[must_use]
 pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
-    let mut finding = finding();
+    let mut finding = Finding::of(Invariant::DiskFaults);
     let (damaged, mistaken) =
         (fault_periods(evidence, FaultEffect::Damages), fault_periods(evidence, FaultEffect::StartsWrongly));
     for event in

@@ -4,8 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::corruption;
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, NodeRole, ProcessStep, StatusSample};
 use crate::scenario::{FaultEffect, FaultKind};
 
@@ -50,7 +49,7 @@ impl Losses {
 
 #[must_use]
 pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
-    let mut finding = corruption::finding();
+    let mut finding = Finding::of(Invariant::DiskFaults);
     let losses = Losses::of(evidence);
     for loss in &losses.0 {
         let next = losses.0.iter().filter(|other| other.node == loss.node && other.lost_ns > loss.lost_ns);
