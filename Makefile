@@ -182,7 +182,7 @@ CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --tar
 BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd))
 bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) ## Benchmark throughput against PostgreSQL and etcd, restarts and overload (BENCH="compare growth" selects parts)
 	PATH="$(ETCD)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
-	$(if $(BENCH),,$(CARGO_BENCH) --bench judge)
+	$(if $(BENCH),,$(CARGO_BENCH) --bench checker)
 
 planted-bugs: planted ## Check that drills detect every planted bug, and report nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)

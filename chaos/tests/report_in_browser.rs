@@ -45,22 +45,22 @@ const box = document.querySelector('.axis').getBoundingClientRect();
 const point = (type, share) => document.querySelector('.plot .drawing').dispatchEvent(
   new PointerEvent(type, { bubbles: true, button: 0, clientX: box.left + box.width * share }));
 const drag = (from, to) => { point('pointerdown', from); point('pointermove', to); point('pointerup', to); };
-const told = { failures, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
+const observed = { failures, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
 point('pointermove', 0.5);
-told.readout = document.querySelector('.plot output').textContent;
+observed.readout = document.querySelector('.plot output').textContent;
 drag(0.75, 0.25);
-told.half = views();
-told.reset = isShown('.reset');
+observed.half = views();
+observed.reset = isShown('.reset');
 drag(0.4, 0.45);
-told.close = views();
-told.fine = [isShown('g.fine'), isShown('g.coarse')];
+observed.close = views();
+observed.fine = [isShown('g.fine'), isShown('g.coarse')];
 document.querySelector('.stack').dispatchEvent(new MouseEvent('dblclick', { bubbles: true }));
-told.again = views();
+observed.again = views();
 document.querySelector('a[data-from-ms]').click();
-told.fault = views();
+observed.fault = views();
 const pre = document.createElement('pre');
-pre.id = 'told';
-pre.textContent = JSON.stringify(told);
+pre.id = 'observed';
+pre.textContent = JSON.stringify(observed);
 document.body.append(pre);
 </script>";
 
@@ -112,15 +112,15 @@ impl Browser {
         let probed = self.profile.path().join("probed.html");
         std::fs::write(&probed, text).unwrap();
         let dom = self.open(&probed, width, 1_000, &["--dump-dom"]);
-        let told = dom.split("<pre id=\"told\">").nth(1).and_then(|rest| rest.split("</pre>").next());
-        serde_json::from_str(told.unwrap_or_else(|| panic!("the page's script did not finish:\n{dom}"))).unwrap()
+        let observed = dom.split("<pre id=\"observed\">").nth(1).and_then(|rest| rest.split("</pre>").next());
+        serde_json::from_str(observed.unwrap_or_else(|| panic!("the page's script did not finish:\n{dom}"))).unwrap()
     }
 }
 
 /// The time range that all drawings show, in milliseconds.
-fn time_range(told: &Value, when: &str) -> (f64, f64) {
-    let views = told[when].as_array().unwrap();
-    assert_eq!(views.len(), 1, "{when}: the drawings show the same stretch: {told:#}");
+fn time_range(observed: &Value, when: &str) -> (f64, f64) {
+    let views = observed[when].as_array().unwrap();
+    assert_eq!(views.len(), 1, "{when}: the drawings show the same stretch: {observed:#}");
     let numbers: Vec<f64> = views[0].as_str().unwrap().split(' ').map(|number| number.parse().unwrap()).collect();
     (numbers[0], numbers[0] + numbers[2])
 }
@@ -152,20 +152,20 @@ fn report_renders_and_zooms_in_a_browser() {
         assert_eq!(recheck(&written).unwrap().verdict.word(), name);
         for (window, width, height, is_dark) in WINDOWS {
             browser.picture(&written.report(), &pictures.join(format!("{name}-{window}.png")), (width, height), is_dark);
-            let told = browser.read(&written.report(), width);
-            assert_eq!(told["failures"], serde_json::json!([]), "{window}");
-            assert!(told["overflow"].as_i64().unwrap() <= 0, "{window}: the page is wider than its window: {told:#}");
-            let (start, end) = time_range(&told, "whole");
+            let observed = browser.read(&written.report(), width);
+            assert_eq!(observed["failures"], serde_json::json!([]), "{window}");
+            assert!(observed["overflow"].as_i64().unwrap() <= 0, "{window}: the page is wider than its window: {observed:#}");
+            let (start, end) = time_range(&observed, "whole");
             assert_eq!(start, 0.0);
             let near = |at: f64, expected: f64| (at - expected).abs() <= end / 100.0;
-            let (from, to) = time_range(&told, "half");
-            assert!(near(from, end / 4.0) && near(to, end * 3.0 / 4.0), "{window}: {told:#}");
-            assert_eq!((&told["reset"], &told["fine"]), (&true.into(), &serde_json::json!([true, false])), "{window}");
-            let (from, to) = time_range(&told, "close");
-            assert!(to - from < end / 30.0, "{window}: {told:#}");
-            assert_eq!(time_range(&told, "again"), (0.0, end), "{window}: a double click shows the whole run");
-            assert_ne!(time_range(&told, "fault"), (0.0, end), "{window}: a fault's link zooms to it");
-            assert!(told["readout"].as_str().unwrap().parse::<f64>().is_ok(), "{window}: {told:#}");
+            let (from, to) = time_range(&observed, "half");
+            assert!(near(from, end / 4.0) && near(to, end * 3.0 / 4.0), "{window}: {observed:#}");
+            assert_eq!((&observed["reset"], &observed["fine"]), (&true.into(), &serde_json::json!([true, false])), "{window}");
+            let (from, to) = time_range(&observed, "close");
+            assert!(to - from < end / 30.0, "{window}: {observed:#}");
+            assert_eq!(time_range(&observed, "again"), (0.0, end), "{window}: a double click shows the whole run");
+            assert_ne!(time_range(&observed, "fault"), (0.0, end), "{window}: a fault's link zooms to it");
+            assert!(observed["readout"].as_str().unwrap().parse::<f64>().is_ok(), "{window}: {observed:#}");
         }
     }
     println!("Review the screenshots in {}", pictures.display());

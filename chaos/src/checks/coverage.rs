@@ -16,35 +16,37 @@ pub use crate::aliases::checks_coverage::*;
 #[must_use]
 pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::FaultCoverage);
-    let landed = effective_faults(evidence);
+    let effective = effective_faults(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {
-            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&landed)),
-            _ if !required.rounds.is_empty() => effective_rounds(&landed, &required.rounds),
-            _ => landed.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
+            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&effective)),
+            _ if !required.rounds.is_empty() => effective_rounds(&effective, &required.rounds),
+            _ => effective.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
         };
         finding.checked += count as u64;
         if count < required.at_least as usize {
             let role = if required.role.is_empty() { String::new() } else { format!(" on {}", required.role) };
-            finding.unsure(format!(
+            finding.mark_inconclusive(format!(
                 "{} took effect {count} times{role}, but the scenario requires {}",
                 required.kind, required.at_least
             ));
         }
     }
-    if landed.is_empty() && !evidence.faults.is_empty() {
-        finding.unsure("faults were planned, but none took effect");
+    if effective.is_empty() && !evidence.faults.is_empty() {
+        finding.mark_inconclusive("faults were planned, but none took effect");
     }
     for gap in &evidence.gaps {
-        finding.unsure(gap.clone());
+        finding.mark_inconclusive(gap.clone());
     }
     if evidence.phase_start(Phase::Heal).is_some()
-        && !evidence.moments.iter().any(|moment| moment.purpose == Purpose::FreshWrite)
+        && !evidence.moments.iter().any(|summary| summary.purpose == Purpose::FreshWrite)
     {
-        finding.unsure("no fresh write was tried after the heal");
+        finding.mark_inconclusive("no fresh write was tried after the heal");
     }
     if evidence.facts.requires_rest && !evidence.moments.iter().any(|call| call.through_rest && call.is_written()) {
-        finding.unsure("no write through REST was acknowledged; if the nodes have no REST, remove traffic.shares.through_rest");
+        finding.mark_inconclusive(
+            "no write through REST was acknowledged; if the nodes have no REST, remove traffic.shares.through_rest",
+        );
     }
     finding
 }
@@ -72,9 +74,9 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
 }
 
 /// Counts how often a condition became true and all of its faults took effect.
-fn effective_rounds(landed: &[EffectiveFault], rounds: &[Vec<u32>]) -> usize {
-    let is_landed = |number: &u32| landed.iter().any(|fault| fault.fault == *number);
-    rounds.iter().filter(|round| round.iter().all(is_landed)).count()
+fn effective_rounds(effective: &[EffectiveFault], rounds: &[Vec<u32>]) -> usize {
+    let took_effect = |number: &u32| effective.iter().any(|fault| fault.fault == *number);
+    rounds.iter().filter(|round| round.iter().all(took_effect)).count()
 }
 
 fn counts_for(evidence: &Evidence, fault: &EffectiveFault, required: &RequiredFault) -> bool {
@@ -90,8 +92,8 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
 
 /// Counts snapshot installs that crashed after switching to the new snapshot, as the node's last
 /// output proves. The process that starts on such a snapshot does not report it as installed.
-fn interrupted_installs(landed: &[EffectiveFault]) -> usize {
-    landed.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
+fn interrupted_installs(effective: &[EffectiveFault]) -> usize {
+    effective.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }
 
 /// The snapshots that nodes installed from a peer, as node and index. If two are installed between
@@ -126,28 +128,28 @@ mod tests {
             role: NodeRole::Leader,
             term: 1,
         };
-        let unsure = |landed: &[u32], at_least| {
+        let inconclusive = |effective: &[u32], at_least| {
             let rounds = vec![vec![4, 5], vec![6, 7]];
             let kind = "what fires when term >= 2".to_owned();
             let required = RequiredFault { kind, at_least, rounds, ..RequiredFault::default() };
             let mut evidence = Evidence::default();
             evidence.facts.required_faults = vec![required];
-            evidence.faults = landed.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
+            evidence.faults = effective.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
             faults_took_effect(&evidence).inconclusive
         };
-        assert!(unsure(&[4, 5], 1).is_empty() && unsure(&[4, 5, 6, 7], 2).is_empty());
-        let told = unsure(&[4, 5, 6], 2);
+        assert!(inconclusive(&[4, 5], 1).is_empty() && inconclusive(&[4, 5, 6, 7], 2).is_empty());
+        let reasons = inconclusive(&[4, 5, 6], 2);
         assert!(
-            told[0].contains("when term >= 2 took effect 1 times, but the scenario requires 2"),
-            "all of its faults must take effect: {told:?}"
+            reasons[0].contains("when term >= 2 took effect 1 times, but the scenario requires 2"),
+            "all of its faults must take effect: {reasons:?}"
         );
-        assert!(!unsure(&[], 1).is_empty());
+        assert!(!inconclusive(&[], 1).is_empty());
     }
 
     #[test]
     fn install_counts_once_per_node_and_index() {
-        let told = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)].map(|(node, index)| installed(node, index));
-        assert_eq!(snapshot_installs(&told), Set::from_iter([(2, 400), (3, 400), (2, 900)]));
+        let samples = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)].map(|(node, index)| installed(node, index));
+        assert_eq!(snapshot_installs(&samples), Set::from_iter([(2, 400), (3, 400), (2, 900)]));
     }
 
     fn installed(node: u16, index: u64) -> StatusSample {
@@ -188,7 +190,7 @@ mod tests {
 
     #[test]
     fn fault_counts_by_kind_role_and_targets_hit() {
-        for (kind, role, at_least, landed) in [
+        for (kind, role, at_least, effective) in [
             ("kill-leader", "leader", 1, 1),
             ("kill-leader", "", 1, 1),
             ("kill-leader", "leader", 2, 1),
@@ -199,8 +201,12 @@ mod tests {
         ] {
             let required = RequiredFault { kind: kind.into(), at_least, role: role.into(), ..RequiredFault::default() };
             let finding = killed(required);
-            let is_short = landed < at_least;
-            assert_eq!((finding.checked, finding.inconclusive.len()), (landed.into(), usize::from(is_short)), "{kind} {role}");
+            let is_short = effective < at_least;
+            assert_eq!(
+                (finding.checked, finding.inconclusive.len()),
+                (effective.into(), usize::from(is_short)),
+                "{kind} {role}"
+            );
         }
     }
 
@@ -212,10 +218,10 @@ mod tests {
         assert!(faults_took_effect(&evidence).inconclusive.is_empty());
         evidence.statuses.pop();
         assert_eq!(faults_took_effect(&evidence).inconclusive.len(), 1);
-        for (kind, unsure) in [("kill-follower", 1), ("crash-install-follower", 0)] {
+        for (kind, inconclusive) in [("kill-follower", 1), ("crash-install-follower", 0)] {
             let (stage, role) = (FaultStage::Effective, NodeRole::Follower);
             evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
-            assert_eq!(faults_took_effect(&evidence).inconclusive.len(), unsure, "{kind}");
+            assert_eq!(faults_took_effect(&evidence).inconclusive.len(), inconclusive, "{kind}");
         }
     }
 
@@ -224,8 +230,8 @@ mod tests {
         use crate::checks::evidence::{CallSummary, Known};
         use crate::checks::fixtures::{call, place, unknown};
         let reasons = |requires_rest, through_rest, known| {
-            let moments = vec![CallSummary { through_rest, known, ..CallSummary::of(&call(1, [1, 2], place(3), unknown())) }];
-            let mut evidence = Evidence { moments, ..Evidence::default() };
+            let summaries = vec![CallSummary { through_rest, known, ..CallSummary::of(&call(1, [1, 2], place(3), unknown())) }];
+            let mut evidence = Evidence { moments: summaries, ..Evidence::default() };
             evidence.facts.requires_rest = requires_rest;
             faults_took_effect(&evidence).inconclusive.len()
         };
@@ -242,8 +248,10 @@ mod tests {
         let reasons = |phase, purpose| {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
-            let moments = vec![crate::checks::evidence::CallSummary::of(&op)];
-            faults_took_effect(&Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() }).inconclusive.len()
+            let summaries = vec![crate::checks::evidence::CallSummary::of(&op)];
+            faults_took_effect(&Evidence { phases: vec![(1, phase)], moments: summaries, ..Evidence::default() })
+                .inconclusive
+                .len()
         };
         assert_eq!(reasons(Phase::Heal, Purpose::FreshWrite), 0);
         assert_eq!(reasons(Phase::Heal, Purpose::Traffic), 1);

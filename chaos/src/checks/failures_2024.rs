@@ -14,7 +14,7 @@ use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
 use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
-use crate::checks::evidence::{CallSummary, Command, Known, Op, OutcomeKind, RequestKind, ScanRecords};
+use crate::checks::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind, ScanRecords};
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
 use crate::model::{Answer, order_text};
 use crate::scenario::FailureOf2024;
@@ -54,7 +54,7 @@ impl Failure2024 {
         const NOT_TRIED: &str = "the scenario should provoke this failure, but the run never reached that situation";
         if provoked.contains(&finding.id) {
             if finding.id != FailureOf2024::Unreachable.name() {
-                finding = finding.unsure_if_empty(NOT_TRIED);
+                finding = finding.inconclusive_if_empty(NOT_TRIED);
             } else if finding.checked == 0 && finding.violations == 0 {
                 // Whether a write gets through during a short outage depends on the speed of the
                 // election.

@@ -89,7 +89,7 @@ impl Finding {
     }
 
     /// Records why safety cannot be confirmed.
-    pub fn unsure(&mut self, why: impl Into<String>) {
+    pub(crate) fn mark_inconclusive(&mut self, why: impl Into<String>) {
         if self.inconclusive.len() - self.objectives.inconclusive.len() < SHOWN_MAX {
             self.inconclusive.push(why.into());
         }
@@ -139,7 +139,7 @@ impl Finding {
     /// Makes the finding inconclusive, with the reason `what`, if it ends up having examined
     /// nothing.
     #[must_use]
-    pub fn unsure_if_empty(mut self, what: &str) -> Self {
+    pub(crate) fn inconclusive_if_empty(mut self, what: &str) -> Self {
         self.if_empty = Some(what.to_owned());
         self
     }
@@ -156,7 +156,7 @@ impl Finding {
             match (self.inconclusive.contains(&why), other.objectives.inconclusive.contains(&why)) {
                 (true, _) => {}
                 (false, true) => self.unmeasured(why),
-                (false, false) => self.unsure(why),
+                (false, false) => self.mark_inconclusive(why),
             }
         }
         other.doubts.iter().for_each(|(what, count)| self.doubt(*count, what));
@@ -167,10 +167,10 @@ impl Finding {
     #[must_use]
     pub fn conclude(mut self) -> Self {
         for (what, count) in std::mem::take(&mut self.doubts) {
-            self.unsure(format!("{count} {what}"));
+            self.mark_inconclusive(format!("{count} {what}"));
         }
         if let Some(what) = self.if_empty.take().filter(|_| self.checked == 0 && self.violations == 0) {
-            self.unsure(format!("there was nothing to check: {what}"));
+            self.mark_inconclusive(format!("there was nothing to check: {what}"));
         }
         self
     }
@@ -201,18 +201,18 @@ mod tests {
     #[test]
     fn merging_deduplicates_reasons_and_sums_unchecked_items() {
         let mut finding = Finding { checked: 1, ..Finding::new("V1", "") };
-        finding.unsure("a gap");
+        finding.mark_inconclusive("a gap");
         finding.doubt(2, "things");
         finding.doubt(0, "others");
         let mut other = Finding { checked: 2, ..Finding::new("V1", "") };
-        other.unsure("a gap");
-        other.unsure("another");
+        other.mark_inconclusive("a gap");
+        other.mark_inconclusive("another");
         other.doubt(3, "things");
         finding.merge(other);
         let finding = finding.conclude();
         assert_eq!((finding.checked, finding.inconclusive), (3, vec!["a gap".into(), "another".into(), "5 things".into()]));
         let mut many = Finding::new("V1", "");
-        (0..=SHOWN_MAX).for_each(|nth| many.unsure(nth.to_string()));
+        (0..=SHOWN_MAX).for_each(|nth| many.mark_inconclusive(nth.to_string()));
         assert_eq!(many.inconclusive.len(), SHOWN_MAX);
     }
 
@@ -228,7 +228,7 @@ mod tests {
         };
         let record_safety = |mut finding: Finding| {
             finding.violated(&[], None, || "lost".into());
-            finding.unsure("a gap");
+            finding.mark_inconclusive("a gap");
             finding
         };
         assert!(noisy().only_missed_objectives() && !noisy().is_safety_inconclusive());
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn empty_check_is_inconclusive_unless_violated() {
-        let empty = || Finding::new("V1", "").unsure_if_empty("no call");
+        let empty = || Finding::new("V1", "").inconclusive_if_empty("no call");
         assert_eq!(empty().conclude().inconclusive, ["there was nothing to check: no call"]);
         let mut merged = Finding::new("V1", "");
         merged.merge(empty());

@@ -184,19 +184,19 @@ pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
 }
 
 /// Runs a check on one shard.
-pub(super) fn run_check(evidence: &Evidence, lot: &Shard, check: impl Fn(&Case) -> Finding) -> Finding {
-    with_case(evidence, lot, check).conclude()
+pub(super) fn run_check(evidence: &Evidence, shard: &Shard, check: impl Fn(&Case) -> Finding) -> Finding {
+    with_case(evidence, shard, check).conclude()
 }
 
-pub(super) fn with_case<T>(evidence: &Evidence, lot: &Shard, look: impl Fn(&Case) -> T) -> T {
+pub(super) fn with_case<T>(evidence: &Evidence, shard: &Shard, look: impl Fn(&Case) -> T) -> T {
     let (reach, codes) = (CommitProgress::of(&evidence.shown), SerialCodes::new(KEY));
-    look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, lot))
+    look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, shard))
 }
 
-pub(super) fn shard(ops: Vec<Op>) -> Shard {
-    let mut lot = Shard::default();
-    lot.ops = ops;
-    lot
+pub(super) fn shard_with(ops: Vec<Op>) -> Shard {
+    let mut shard = Shard::default();
+    shard.ops = ops;
+    shard
 }
 
 pub(super) fn pay(payment_id: &str) -> Request {

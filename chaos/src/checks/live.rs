@@ -89,9 +89,9 @@ pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
         }
     }
     if let Some(hole) = &evidence.log.hole {
-        finding.unsure(hole.clone());
+        finding.mark_inconclusive(hole.clone());
     }
-    Some(finding.unsure_if_empty("no node reported the real ledger's totals"))
+    Some(finding.inconclusive_if_empty("no node reported the real ledger's totals"))
 }
 
 /// `commands` is the number of commands that may have changed the totals, if it is known.
@@ -149,7 +149,7 @@ pub fn earlier_requests_are_replayed(evidence: &Evidence) -> Option<Finding> {
     evidence.facts.live?;
     let mut finding = Finding::of(Invariant::EarlierRuns);
     let Some(runs) = &evidence.earlier_runs else {
-        finding.unsure("earlier-runs.json is missing or damaged");
+        finding.mark_inconclusive("earlier-runs.json is missing or damaged");
         return Some(finding);
     };
     for EarlierRun { drill_id, registered, found, retried } in runs {

@@ -88,17 +88,17 @@ impl ShardResults {
     ///
     /// # Errors
     /// The shards' temporary files cannot be read.
-    pub fn judge(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
+    pub(crate) fn check(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
         let (reach, log_is_short) = (CommitProgress::of(&evidence.shown), case::log_is_short(evidence));
         let next = AtomicUsize::new(0);
         let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
         // Filled in arrival order, so that memory is touched gradually while the model's memory is
         // still being freed.
-        let moments = Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
+        let summaries = Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
         let check_groups = || {
             loop {
                 let group = next.fetch_add(1, Ordering::Relaxed);
-                if group >= shards.stacks() {
+                if group >= shards.group_count() {
                     return Ok::<_, io::Error>(());
                 }
                 let (mut results, mut timings) = (Self::default(), Vec::new());
@@ -107,7 +107,7 @@ impl ShardResults {
                     timings.extend(shard.ops.iter().map(|op| (op.nth, CallSummary::of(op))));
                 })?;
                 checked.lock().push((group, results));
-                moments.lock().extend(timings);
+                summaries.lock().extend(timings);
             }
         };
         let workers = std::thread::available_parallelism().map_or(1, usize::from).min(CONCURRENT_GROUPS);
@@ -122,9 +122,9 @@ impl ShardResults {
         checked.sort_unstable_by_key(|(group, _)| *group);
         let mut all = Self::default();
         checked.into_iter().for_each(|(_, results)| all.merge(results));
-        let (nths, moments) = moments.into_inner();
-        assert_eq!(moments.len(), evidence.calls, "every call belongs to a shard");
-        Ok((all, permute(nths, moments)))
+        let (nths, summaries) = summaries.into_inner();
+        assert_eq!(summaries.len(), evidence.calls, "every call belongs to a shard");
+        Ok((all, permute(nths, summaries)))
     }
 }
 

@@ -86,19 +86,19 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
     let options =
         Options { scenario, text, seed, out: arguments.out.clone(), nodes, live, metrics: arguments.metrics, command };
-    let (folder, judgement) = drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
-    summary.findings = judgement.violated.len();
-    if judgement.exit == Exit::Held && !arguments.keep_data {
+    let (folder, result) = drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
+    summary.findings = result.violated.len();
+    if result.exit == Exit::Held && !arguments.keep_data {
         remove_data(&folder)?;
     }
-    judgement.print();
+    result.print();
     // There is no `run.json` if the run was stopped before it began.
     for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
         say!("build   {program} {version}");
     }
     say!("seed    {seed}");
     say!("again   {}", options.command);
-    Ok(judgement.exit)
+    Ok(result.exit)
 }
 
 /// Decides whether the run may start on an external cluster, and fits the scenario to it.

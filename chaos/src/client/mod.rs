@@ -200,8 +200,8 @@ impl NodeClient {
     }
 }
 
-pub(crate) fn issuance_client(address: &str, door: &Dialer) -> IssuanceServiceClient<Channel> {
-    IssuanceServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
+pub(crate) fn issuance_client(address: &str, dialer: &Dialer) -> IssuanceServiceClient<Channel> {
+    IssuanceServiceClient::new(channel(address, dialer)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 
 impl Client {

@@ -23,13 +23,13 @@ pub(super) struct Unary {
 }
 
 impl Unary {
-    pub(super) fn new(NodeAddress { client, admin, door, .. }: &NodeAddress) -> Self {
-        let public = issuance_client(client, &door.in_role(Role::Portal));
+    pub(super) fn new(NodeAddress { client, admin, door: dialer, .. }: &NodeAddress) -> Self {
+        let public = issuance_client(client, &dialer.in_role(Role::Portal));
         // One connection carries the payments of both gateways, which only a clerk may record.
-        let clerk = || issuance_client(client, &door.in_role(Role::Clerk));
-        let payment_reads = if door.has_tls() { clerk() } else { public.clone() };
-        let clerks = PaymentServiceClient::new(channel(admin, &door.in_role(Role::Clerk)));
-        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, door)), clerks }
+        let clerk = || issuance_client(client, &dialer.in_role(Role::Clerk));
+        let payment_reads = if dialer.has_tls() { clerk() } else { public.clone() };
+        let clerks = PaymentServiceClient::new(channel(admin, &dialer.in_role(Role::Clerk)));
+        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, dialer)), clerks }
     }
 
     /// The client whose role allows this command of a batch.

@@ -67,14 +67,14 @@ pub(super) struct Webhook {
 }
 
 impl Webhook {
-    pub(super) fn new(address: &str, door: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
+    pub(super) fn new(address: &str, dialer: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
         // Each notification is one call in the history, so the HTTP client must not retry it.
         let http = legacy::Client::builder(TokioExecutor::new())
             .retry_canceled_requests(false)
             .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
-            .build(Connector(door.for_webhooks()));
+            .build(Connector(dialer.for_webhooks()));
         let secrets = Arc::clone(secrets);
-        let ledger = door.drill_id().map(|id| format!("drill/{id}/")).unwrap_or_default();
+        let ledger = dialer.drill_id().map(|id| format!("drill/{id}/")).unwrap_or_default();
         Self { routes: format!("http://{address}/v1/webhooks/{ledger}"), secrets, http }
     }
 

@@ -32,7 +32,8 @@ pub(super) struct Runner {
     pub(super) journal: Journal,
 }
 
-/// Ends the children of a command that was abandoned, so that its fault cannot land after the undo.
+/// Ends the children of a command that was abandoned, so that its fault cannot take effect after
+/// the undo.
 struct KilledGroup(Option<Pid>);
 
 impl Drop for KilledGroup {

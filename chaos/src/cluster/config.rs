@@ -36,10 +36,10 @@ impl Member {
         loopback(self.ports.metrics)
     }
 
-    pub(super) fn address(&self, door: Dialer) -> NodeAddress {
+    pub(super) fn address(&self, dialer: Dialer) -> NodeAddress {
         let Ports { client, admin, webhook, .. } = self.ports;
         let (client, admin, webhook) = (loopback(client), loopback(admin), loopback(webhook));
-        NodeAddress { node: self.id, client, admin, webhook, door }
+        NodeAddress { node: self.id, client, admin, webhook, door: dialer }
     }
 }
 

@@ -174,7 +174,7 @@ impl ClusterFile {
         let suits_any_size = |kind: FaultKind| {
             !kind.role().is_empty()
                 || kind == FaultKind::KillAll
-                || matches!(kind.hurt(), FaultEffect::StopsNotices | FaultEffect::SlowsNotices)
+                || matches!(kind.effect(), FaultEffect::StopsNotices | FaultEffect::SlowsNotices)
         };
         if scenario.cluster.nodes == 3 && scenario.faults.kinds().all(suits_any_size) {
             scenario.cluster.nodes = u16::try_from(self.nodes.len()).unwrap_or(u16::MAX).max(3);
@@ -216,7 +216,7 @@ impl ClusterFile {
 
     fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
         let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| self.nodes.iter().all(|node| of(node).is_some());
-        let (is_there, commands) = match kind.hurt() {
+        let (is_there, commands) = match kind.effect() {
             FaultEffect::Ends if !kind.is_orderly() => (has(|node| &node.kill), "kill and start"),
             FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
             FaultEffect::Cuts => (!self.cuts.is_empty(), "cut and heal"),

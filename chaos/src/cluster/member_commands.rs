@@ -148,12 +148,16 @@ mod tests {
 
     #[tokio::test]
     async fn command_runs_with_operator_arguments_in_run_folder() {
-        let (folder, commands) = commands(r#"echo "$*" > told; echo '{"token": "stampede1-07", "expires_at_ms": 1}'"#);
+        let (folder, commands) = commands(r#"echo "$*" > arguments; echo '{"token": "stampede1-07", "expires_at_ms": 1}'"#);
         assert_eq!(commands.add().await.unwrap(), "stampede1-07");
-        let told = || std::fs::read_to_string(folder.path().join("told")).unwrap();
-        assert!(told().starts_with("add --output json"), "{}", told());
+        let arguments = || std::fs::read_to_string(folder.path().join("arguments")).unwrap();
+        assert!(arguments().starts_with("add --output json"), "{}", arguments());
         commands.replace(3, 4).await.unwrap();
-        assert!(told().starts_with("replace 3 --with 4 --wait") && told().contains("--confirm drill"), "{}", told());
+        assert!(
+            arguments().starts_with("replace 3 --with 4 --wait") && arguments().contains("--confirm drill"),
+            "{}",
+            arguments()
+        );
         assert!(pending(folder.path()).unwrap().is_empty());
     }
 

@@ -414,10 +414,10 @@ pub(crate) async fn fetch_status(mut admin: AdminApi) -> Option<GetStatusRespons
 /// Served only by builds with `drill-controls`.
 pub(crate) type DrillClient = DrillServiceClient<Channel>;
 
-pub(crate) fn drill_client(address: &str, door: &Dialer) -> DrillClient {
-    DrillServiceClient::new(channel(address, door))
+pub(crate) fn drill_client(address: &str, dialer: &Dialer) -> DrillClient {
+    DrillServiceClient::new(channel(address, dialer))
 }
 
-pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminApi {
-    AdminServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
+pub(crate) fn admin_client(address: &str, dialer: &Dialer) -> AdminApi {
+    AdminServiceClient::new(channel(address, dialer)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }

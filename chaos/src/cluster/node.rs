@@ -326,12 +326,12 @@ impl Node {
 
     /// Whether the node responds on new client and admin connections.
     pub async fn answers_newcomers(&self) -> bool {
-        let NodeAddress { client, admin, door, .. } = &self.address;
-        let mut public = IssuanceServiceClient::new(channel(client, door));
+        let NodeAddress { client, admin, door: dialer, .. } = &self.address;
+        let mut public = IssuanceServiceClient::new(channel(client, dialer));
         // The request has no serial, so a working node responds with `INVALID_ARGUMENT`.
         let asked = tokio::time::timeout(limits::STATUS_DEADLINE, public.verify_serial(VerifySerialRequest::default()));
         let is_answer = |status: &Status| status.code() == Code::InvalidArgument;
-        let (clients, operators) = tokio::join!(asked, fetch_status(admin_client(admin, door)));
+        let (clients, operators) = tokio::join!(asked, fetch_status(admin_client(admin, dialer)));
         operators.is_some() && clients.is_ok_and(|answer| answer.as_ref().err().is_none_or(is_answer))
     }
 
@@ -342,7 +342,7 @@ impl Node {
 
     /// Whether the node is expected to exit, and so not to respond.
     #[must_use]
-    pub fn is_told_to_end(&self) -> bool {
+    pub(crate) fn is_exit_expected(&self) -> bool {
         self.state.is_exit_expected()
     }
 

@@ -29,20 +29,18 @@ impl Cluster {
     /// nothing to the cluster.
     ///
     /// # Errors
-    /// The cluster cannot be drilled with this file, or as [`Self::attach`].
+    /// The cluster cannot be drilled with this file, a file cannot be written, or the watchdog
+    /// cannot be started.
     pub async fn connect(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
         Self::attach_to(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
     }
 
-    /// Creates handles to the nodes without contacting them, for a drill of their real ledger.
+    /// Creates handles to the nodes without contacting them. Without a drill `ledger`, the drill
+    /// uses the real one.
     ///
     /// # Errors
     /// The file has no serial key, a file cannot be written, or the watchdog cannot be started.
-    pub fn attach(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
-        Self::attach_to(None, file, tool, folder, recorder)
-    }
-
-    fn attach_to(
+    pub(crate) fn attach_to(
         ledger: Option<&DrillLedger>,
         file: &ClusterFile,
         tool: &Path,
@@ -64,9 +62,9 @@ impl Cluster {
         let runner = Runner { output_path: root.join("commands.log"), journal };
         let node = |found: &ExternalNode| {
             let commands = Commands::new(runner.clone(), found.kill.clone(), found.pause.clone());
-            let door = &found.address.door;
-            let door = ledger.map_or_else(|| door.clone(), |ledger| door.in_drill(ledger.facts.drill_id));
-            Node::new(NodeAddress { door, ..found.address.clone() }, Control::Commands(commands), recorder.clone())
+            let dialer = &found.address.door;
+            let dialer = ledger.map_or_else(|| dialer.clone(), |ledger| dialer.in_drill(ledger.facts.drill_id));
+            Node::new(NodeAddress { door: dialer, ..found.address.clone() }, Control::Commands(commands), recorder.clone())
         };
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),

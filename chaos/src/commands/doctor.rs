@@ -110,9 +110,9 @@ const HOW_TO_GET_CONTROLS: &str = "To get a build for drills, run `make build` i
 
 fn probe_controls(node: &Path) -> anyhow::Result<()> {
     let output = Command::new(node).arg("version").stdin(Stdio::null()).output().with_context(|| node.display().to_string())?;
-    let told = String::from_utf8_lossy(&output.stdout);
+    let text = String::from_utf8_lossy(&output.stdout);
     ensure!(
-        told.contains(DRILL_CONTROLS),
+        text.contains(DRILL_CONTROLS),
         "{} was built without the feature drill-controls. {HOW_TO_GET_CONTROLS}",
         node.display()
     );
@@ -137,8 +137,8 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
     say!("back ends");
     for back_end in BackEnd::ALL {
         let probed = back_end.probe(node);
-        let told = probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
-        say!("  {:<11} {:<88} {told}", back_end.name(), back_end.description());
+        let works = probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
+        say!("  {:<11} {:<88} {works}", back_end.name(), back_end.description());
         missing.extend(probed.is_err().then_some(back_end));
     }
     say!("scenarios");
@@ -183,11 +183,11 @@ mod tests {
     #[test]
     fn clock_faults_need_drill_controls() {
         let (scenario, _) = Scenario::load("clock-jump").unwrap();
-        let told = missing(&scenario, Path::new("/bin/echo")).unwrap();
-        assert!(told.contains("without the feature drill-controls"), "{told}");
+        let text = missing(&scenario, Path::new("/bin/echo")).unwrap();
+        assert!(text.contains("without the feature drill-controls"), "{text}");
         assert!(
-            told.contains("`make build`") && told.contains("--features drill-controls") && told.contains("--node-binary"),
-            "{told}"
+            text.contains("`make build`") && text.contains("--features drill-controls") && text.contains("--node-binary"),
+            "{text}"
         );
     }
 }

@@ -81,7 +81,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
     let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
     writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
     write_undo(text, scenario)?;
-    if scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::LosesDisks) {
+    if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks) {
         writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
     }
     let guards = &scenario.guards;
@@ -119,7 +119,7 @@ fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault
 }
 
 fn write_undo(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
-    let has = |hurt: FaultEffect| scenario.faults.kinds().any(|kind| kind.hurt() == hurt);
+    let has = |effect: FaultEffect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
     let steps = [
         (has(FaultEffect::Pauses), "paused nodes are resumed"),
         (scenario.faults.need_network(), "links are healed"),
@@ -144,21 +144,21 @@ mod tests {
     fn overlapping_faults_count_each_node_once() {
         let (mut scenario, _) = Scenario::load("paid-and-paused").unwrap();
         scenario.guards.quorum_margin = Some(0);
-        for (kind, told) in [
+        for (kind, expected) in [
             (FaultKind::MuteLeader, "unaffected: 2 of 3\n"),
             (FaultKind::KillFollower, "unaffected: 1 of 3  (guards.quorum_margin ends"),
             (FaultKind::KillMinority, "unaffected: 1 to 2 of 3  (guards.quorum_margin may end"),
         ] {
             scenario.faults.when[0].faults[1].kind = kind;
             let text = plan(&scenario, 7);
-            assert_eq!(text.matches(told).count(), 2, "{text}");
+            assert_eq!(text.matches(expected).count(), 2, "{text}");
         }
     }
 
     #[test]
     fn plan_lists_back_ends_and_undo_steps() {
         let of = |name: &str| plan(&Scenario::load(name).unwrap().0, 7);
-        for (name, told) in [
+        for (name, expected) in [
             ("stall-disk-leader", "back end   disks"),
             ("stall-disk-leader", "thawed"),
             ("power-cut", "unmounted"),
@@ -166,7 +166,7 @@ mod tests {
             ("lossy-links", "namespaces are removed"),
             ("clock-jump", "back end   controls"),
         ] {
-            assert!(of(name).contains(told) && !of("clean").contains(told), "{name}: {told}");
+            assert!(of(name).contains(expected) && !of("clean").contains(expected), "{name}: {expected}");
         }
     }
 

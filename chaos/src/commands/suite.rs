@@ -16,12 +16,15 @@ use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::commands::doctor;
 use crate::limits;
 use crate::run;
-use crate::run::drill::drill_failing_on;
+use crate::run::drill::drill_watching;
 use crate::run::interrupt::Interrupt;
 use crate::run::outcome::RunResult;
 use crate::run::progress::ProgressMode;
 use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
+
+#[doc(hidden)]
+pub use crate::aliases::commands_suite::*;
 
 pub struct Options {
     pub binaries: Binaries,
@@ -63,16 +66,8 @@ struct Done {
     objectives: Option<Objectives>,
 }
 
-/// Prints a line for each run, and returns `Held` only if all passed. A scenario that this machine
-/// cannot run is reported as inconclusive.
-///
-/// # Errors
-/// A scenario is not built in.
-pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
-    run_failing_on(FailOn::Any, options, interrupt)
-}
-
-/// [`run()`], in which a run holds if the verdicts that `fail_on` selects do.
+/// Prints a line for each run, and returns `Held` only if all passed the verdicts that `fail_on`
+/// selects. A scenario that this machine cannot run is reported as inconclusive.
 ///
 /// # Errors
 /// A scenario is not built in.
@@ -80,7 +75,7 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
     for name in &options.scenarios {
         ensure!(
             BUILT_IN.iter().any(|(built_in, _)| built_in == name),
-            "{name} is not a built-in scenario; `stampede-chaos doctor` lists them"
+            "{name} is not a built-in scenario; `stampede-chaos scenarios` lists them"
         );
     }
     let is_wanted = |name: &str| options.scenarios.is_empty() || options.scenarios.iter().any(|wanted| wanted == name);
@@ -133,8 +128,8 @@ fn print_objectives(done: &[Done]) {
 }
 
 /// One line on a run that passed, with the objectives that it did not meet.
-fn passed(judgement: &RunResult) -> String {
-    match (&judgement.verdict, &judgement.folder) {
+fn passed(checked: &RunResult) -> String {
+    match (&checked.verdict, &checked.folder) {
         (Some(verdict), Some(folder)) if verdict.only_objectives_failed().is_some() => {
             format!("safety held, objectives {} ({})", verdict.objectives_text(), folder.display())
         }
@@ -173,19 +168,19 @@ fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &In
     let (scenario, text) = (one.scenario.clone(), one.text.to_owned());
     let nodes = Nodes::Started(options.binaries.clone());
     let options = run::Options { scenario, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
-    let result = drill_failing_on(fail_on, &options, interrupt);
-    let objectives = result.as_ref().ok().and_then(|(_, judgement)| judgement.verdict.as_ref()?.objectives);
-    let (exit, told) = match result {
-        Ok((folder, judgement)) if judgement.exit == Exit::Held => {
+    let result = drill_watching(None, fail_on, &options, interrupt);
+    let objectives = result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);
+    let (exit, summary) = match result {
+        Ok((folder, checked)) if checked.exit == Exit::Held => {
             // The nodes' data from dozens of runs would fill the disk.
             let kept = remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
-            (judgement.exit, format!("{}{kept}", passed(&judgement)))
+            (checked.exit, format!("{}{kept}", passed(&checked)))
         }
-        Ok((_, judgement)) => (judgement.exit, judgement.summary()),
+        Ok((_, checked)) => (checked.exit, checked.summary()),
         Err(error) => (Exit::ToolFailed, format!("{error:#}")),
     };
     if exit != Exit::Interrupted {
-        say!("{name:<26} seed {seed:<3} {:>4} s  {told}", begun.elapsed().as_secs());
+        say!("{name:<26} seed {seed:<3} {:>4} s  {summary}", begun.elapsed().as_secs());
     }
     Done { what: format!("{name} seed {seed}"), exit, objectives }
 }

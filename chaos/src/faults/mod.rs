@@ -68,22 +68,12 @@ pub struct InjectionReport {
 }
 
 /// Injects the plan's faults, and calls `on_effect` for each that takes effect. Returns when the
-/// last one is undone, or a guard refuses one.
+/// last one is undone, or a guard refuses one. No fault fires after `end`, but one that is active
+/// then runs its course.
 ///
 /// # Errors
 /// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself failed, a
 /// process survived SIGKILL, or the history can no longer be written.
-pub async fn inject(
-    surroundings: InjectionContext<'_>,
-    plan: &Plan,
-    guards: &Guards,
-    phase_start: Instant,
-    on_effect: impl Fn(FaultKind),
-) -> anyhow::Result<InjectionReport> {
-    inject_until(std::future::pending(), surroundings, plan, guards, phase_start, on_effect).await
-}
-
-/// Like [`inject`], but no fault fires after `end`. One that is active then runs its course.
 pub(crate) async fn inject_until(
     end: impl Future<Output = ()>,
     surroundings: InjectionContext<'_>,
@@ -159,7 +149,7 @@ impl Injection<'_> {
     /// Fires the fault, waits for its effect and its duration, and undoes it. Returns whether it
     /// took effect.
     async fn execute(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        match self.fault.kind.hurt() {
+        match self.fault.kind.effect() {
             FaultEffect::Ends => self.terminate(targets, problems).await,
             FaultEffect::Pauses => self.pause(single_target(targets)?).await,
             FaultEffect::CutsPower => self.cut_power(targets).await,
@@ -252,13 +242,13 @@ impl Injection<'_> {
     }
 
     /// Takes effect when `hit` has happened to traffic on one of the links.
-    async fn change_network(&self, targets: &[Target], passage: LinkState, hit: LinkEffect) -> anyhow::Result<bool> {
+    async fn change_network(&self, targets: &[Target], link_state: LinkState, hit: LinkEffect) -> anyhow::Result<bool> {
         let network = self.cluster.network().context("this fault needs a network that the tool controls")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         let directions: Vec<Direction> =
             partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
         let begun = Instant::now();
-        network.set(directions.iter().copied(), passage)?;
+        network.set(directions.iter().copied(), link_state)?;
         for target in targets {
             self.record_stage(FaultStage::Injected, *target)?;
         }
@@ -272,10 +262,10 @@ impl Injection<'_> {
             }
         }
         if self.fault.kind == FaultKind::FlapFollower {
-            let mut passages = [LinkState::Free, passage].into_iter().cycle();
+            let mut link_states = [LinkState::Free, link_state].into_iter().cycle();
             while begun.elapsed() + limits::FLAP_INTERVAL < lasts {
                 sleep(limits::FLAP_INTERVAL).await;
-                network.set(directions.iter().copied(), passages.next().expect("a cycle has no end"))?;
+                network.set(directions.iter().copied(), link_states.next().expect("a cycle has no end"))?;
             }
         }
         sleep_until(begun + lasts).await;

@@ -53,7 +53,7 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
 
 /// Like [`choose`], but a change of program goes to a node that has the other one, the leader last.
 fn choose_in(cluster: &Cluster, fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
-    if fault.kind.hurt() != FaultEffect::ChangesPrograms || leader(statuses).is_none() {
+    if fault.kind.effect() != FaultEffect::ChangesPrograms || leader(statuses).is_none() {
         return choose(fault, statuses);
     }
     let is_upgrade = fault.kind == FaultKind::UpgradeNode;

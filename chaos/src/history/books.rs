@@ -20,13 +20,13 @@ pub enum ProviderStep {
     PaidOut {
         reference: Text,
     },
-    /// The n-th delivery, from 1, is op `op`.
+    /// The n-th delivery attempt, counted from 1, is the call `op`.
     NoticeSent {
         nth: u32,
         op: OpId,
     },
-    /// `accepted`: the provider counts it as delivered (2xx) and will not repeat it for want of an
-    /// answer.
+    /// `accepted` means a 2xx response: the provider counts the notification as delivered and does
+    /// not retry it.
     NoticeAnswered {
         nth: u32,
         op: OpId,

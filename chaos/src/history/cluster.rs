@@ -8,7 +8,7 @@ pub enum FaultStage {
     Planned,
     /// The signal was sent.
     Injected,
-    /// It was seen to have hurt (the process is gone).
+    /// Its effect was observed, for example the exit of the process.
     Effective,
     Healed,
 }
@@ -60,7 +60,7 @@ impl NodeRole {
         matches!(self, Self::Follower | Self::Candidate | Self::Leader)
     }
 
-    /// Of the cluster's work, with a vote or without.
+    /// Whether the node takes part in the cluster, as a voter or a learner.
     #[must_use]
     pub const fn takes_part(self) -> bool {
         matches!(self, Self::Learner) || self.has_vote()
@@ -77,10 +77,10 @@ pub struct ProcessEvent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProcessStep {
     Started {
-        /// 0: a process that the tool did not start itself.
+        /// 0 for a process that the tool did not start.
         pid: u32,
     },
-    /// It answered its first status call since it started: from here it counts as healthy.
+    /// The process answered its first status call, and counts as healthy from now on.
     Ready,
     Exited {
         code: Option<i32>,
@@ -88,7 +88,7 @@ pub enum ProcessStep {
     },
 }
 
-/// What one node said of itself, at once.
+/// A node's status at one instant.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct StatusSample {
     pub at_ns: u64,
@@ -102,44 +102,43 @@ pub struct StatusSample {
     pub applied_index: u64,
     pub snapshot_index: u64,
     pub purged_index: u64,
-    /// At `applied_index`, hexadecimal.
+    /// The state digest at `applied_index`, in hexadecimal.
     pub digest: Text,
-    /// At `applied_index`.
+    /// The totals at `applied_index`.
     pub totals: Option<LedgerTotals>,
-    /// Not told by a node that has no id yet.
+    /// The member id, or 0 if the node has none yet.
     pub member: Appended,
-    /// Of the newest snapshot that this process took over from another node.
+    /// The index of the newest snapshot that this process installed from another node.
     pub installed_index: Appended,
-    /// Of the process.
+    /// The uptime of the process.
     pub uptime_ms: Appended,
 }
 
 impl StatusSample {
-    /// The id under which the node is a member of the cluster, by which votes and leaders are
-    /// named. A node that lost its disk comes back under another one; before that it is the node's
-    /// own number.
+    /// The node's member id, which votes and leaders refer to. It equals the node's number until
+    /// the node loses its disk and rejoins with a new id.
     #[must_use]
     pub fn member(&self) -> u64 {
         if self.member == Appended::default() { self.node.into() } else { self.member.0 }
     }
 }
 
-/// A number at the end of its record, which histories of earlier versions lack. 0: not told.
+/// A trailing field that older histories lack. 0 means absent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Appended(pub u64);
 
-/// What a node has taken of the machine.
+/// A node's resource usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Footprint {
-    /// Of the process that has the memory and the descriptors.
+    /// The process whose memory and descriptors were measured.
     pub pid: u32,
     pub resident_bytes: u64,
-    /// At any time since its start.
+    /// The peak since the process started.
     pub resident_bytes_max: u64,
     pub descriptors: u64,
-    /// On the disk.
+    /// The size of the Raft log on disk.
     pub log_bytes: u64,
-    /// All else of its data directory: the ledger and its snapshots.
+    /// The rest of the data directory: the ledger and its snapshots.
     pub ledger_bytes: u64,
 }
 

@@ -26,13 +26,13 @@ pub(super) fn decode(mut bytes: &[u8]) -> Decoded<Record> {
     if bytes.is_empty() { Ok(record) } else { Err(Malformed("the end of the record")) }
 }
 
-/// The payment and the order of a call that records one; `None` of any other record.
+/// The payment and the order of a `RecordPayment` call, or `None` for any other record.
 pub(super) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName, OrderId)>> {
     let input = &mut bytes;
     if u8::get(input)? != INVOKE {
         return Ok(None);
     }
-    // What stands before the request: op, times, session, node, purpose, transport and batch.
+    // Skip the fields before the request: op, times, session, node, purpose, transport and batch.
     let _: (OpId, u64, u64) = (Coded::get(input)?, Coded::get(input)?, Coded::get(input)?);
     let _: (u32, u16, Purpose) = Coded::get(input)?;
     if take_optional_group(input) {
@@ -45,7 +45,7 @@ pub(super) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName,
     Ok(Some((Coded::get(input)?, Coded::get(input)?)))
 }
 
-/// Numbers of choices below.
+/// Tags of enum variants that are declared below.
 const INVOKE: u8 = 1;
 const RECORD_PAYMENT: u8 = 3;
 
@@ -59,7 +59,7 @@ impl Coded for OpId {
     }
 }
 
-/// In a history of an earlier version the record ends before it.
+/// In older histories the record ends before this field.
 impl Coded for Appended {
     fn put(&self, out: &mut Vec<u8>) {
         self.0.put(out);
@@ -70,7 +70,7 @@ impl Coded for Appended {
     }
 }
 
-/// The fold is as good as random: eight plain bytes are shorter.
+/// The fold is effectively random, so eight fixed bytes are shorter than a variable-length integer.
 impl Coded for CodesSeen {
     fn put(&self, out: &mut Vec<u8>) {
         self.count.put(out);
@@ -288,8 +288,8 @@ mod tests {
 
     #[test]
     fn old_status_sample_uses_the_node_number_as_member_id() {
-        let told = StatusSample { node: 3, member: Appended(5), ..StatusSample::default() };
-        let bytes = encoded(&Record::Status(Box::new(told)));
+        let sample = StatusSample { node: 3, member: Appended(5), ..StatusSample::default() };
+        let bytes = encoded(&Record::Status(Box::new(sample)));
         let members = [&bytes[..], &bytes[..bytes.len() - 3]].map(|bytes| match decode(bytes) {
             Ok(Record::Status(sample)) => sample.member(),
             other => panic!("{other:?}"),

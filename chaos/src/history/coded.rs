@@ -5,23 +5,23 @@
 use ecow::EcoString;
 use smallvec::SmallVec;
 
-/// Values for which a list makes room before they are there: a damaged count must run out of bytes,
-/// not of memory.
+/// The most elements that a list allocates in advance, so that a corrupt count runs out of input
+/// instead of memory.
 const PREALLOCATED_MAX: usize = 64;
 
-/// The value is damaged, or of a newer format: what was expected there.
+/// The value is corrupt, or in a newer format. The text names what was expected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Malformed(pub &'static str);
 
 pub type Decoded<T> = Result<T, Malformed>;
 
-/// Has one form in bytes.
+/// A type with a single binary encoding.
 pub trait Coded: Sized {
     fn put(&self, out: &mut Vec<u8>);
     fn get(input: &mut &[u8]) -> Decoded<Self>;
 }
 
-/// Seven bits a byte, the lowest first; the eighth says that more follow (LEB128).
+/// LEB128: seven bits per byte, lowest first. The high bit means that more bytes follow.
 impl Coded for u64 {
     #[inline]
     fn put(&self, out: &mut Vec<u8>) {
@@ -33,14 +33,14 @@ impl Coded for u64 {
         out.push(rest.to_le_bytes()[0]);
     }
 
-    /// Most are a byte or two, and cost less than a call would.
+    /// Most values take one or two bytes, which cost less to decode than a function call.
     #[inline(always)]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let (mut value, mut rest) = (0, *input);
         for shift in (0..Self::BITS).step_by(7) {
             let Some((&byte, behind)) = rest.split_first() else { break };
             (value, rest) = (value | Self::from(byte & 0x7f) << shift, behind);
-            // Of the tenth byte, one bit is left.
+            // The tenth byte can hold only one bit.
             if byte < if shift == Self::BITS - 1 { 2 } else { 0x80 } {
                 *input = rest;
                 return Ok(value);
@@ -50,7 +50,7 @@ impl Coded for u64 {
     }
 }
 
-/// Plain byte: choices and flags.
+/// A single byte, used for enum tags and flags.
 impl Coded for u8 {
     fn put(&self, out: &mut Vec<u8>) {
         out.push(*self);
@@ -190,7 +190,7 @@ impl<T: Coded> Coded for Vec<T> {
     }
 }
 
-/// As a list.
+/// Encoded like a `Vec`.
 impl<T: Coded, const N: usize> Coded for SmallVec<[T; N]> {
     fn put(&self, out: &mut Vec<u8>) {
         put_all(self, out);
@@ -274,7 +274,7 @@ macro_rules! coded_fields {
     )*};
 }
 
-/// A record of named fields, in the order in which they are written.
+/// Implements [`Coded`] for a struct. The fields are encoded in the order given.
 macro_rules! coded_struct {
     ($($name:ident { $($([$($optional:ident),*])? $field:ident),* })*) => {$(
         impl $crate::history::coded::Coded for $name {
@@ -292,7 +292,7 @@ macro_rules! coded_struct {
     )*};
 }
 
-/// A choice: its number, then its fields. Numbers are never reused.
+/// Implements [`Coded`] for an enum: the variant's tag, then its fields. Tags are never reused.
 macro_rules! coded_enum {
     ($($name:ident {
         $($tag:literal $variant:ident $({ $($([$($optional:ident),*])? $field:ident),* })? $(( $($inner:ident),* ))?),* $(,)?

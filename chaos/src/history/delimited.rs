@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 use prost::Message;
 
-/// Bytes of one message: far above a log entry of a thousand commands.
+/// The largest message, far above a log entry of a thousand commands.
 const MESSAGE_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// Bytes of one read or write. A scan has millions of small messages.
+/// The buffer size. A scan has millions of small messages.
 const BUFFER_BYTES: usize = 256 * 1024;
 
 pub struct DelimitedWriter {
@@ -24,22 +24,22 @@ pub struct DelimitedWriter {
 
 impl DelimitedWriter {
     /// # Errors
-    /// The file cannot be made.
+    /// The file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let unfinished = path.with_extension("unfinished");
         Ok(Self { file: BufWriter::with_capacity(BUFFER_BYTES, File::create(&unfinished)?), unfinished, path: path.to_owned() })
     }
 
     /// # Errors
-    /// The write failed; the file keeps its unfinished name.
+    /// The write failed. The file keeps its temporary name.
     pub fn write(&mut self, message: &impl Message) -> io::Result<()> {
         self.file.write_all(&message.encode_length_delimited_to_vec())
     }
 
-    /// Syncs the file and gives it its name.
+    /// Syncs the file and renames it to its final name.
     ///
     /// # Errors
-    /// A write, the sync or the rename failed; the file keeps its unfinished name.
+    /// A write, the sync or the rename failed. The file keeps its temporary name.
     pub fn finish(mut self) -> io::Result<()> {
         self.file.flush()?;
         self.file.get_ref().sync_all()?;
@@ -47,7 +47,8 @@ impl DelimitedWriter {
     }
 }
 
-/// Streams the messages of a file; a torn or unreadable one is an error, and ends it.
+/// Streams the messages of a file. A torn or unreadable message yields an error and ends the
+/// stream.
 pub struct DelimitedReader<M> {
     file: BufReader<File>,
     buffer: Vec<u8>,
@@ -57,13 +58,13 @@ pub struct DelimitedReader<M> {
 
 impl<M: Message + Default> DelimitedReader<M> {
     /// # Errors
-    /// The file is not there or cannot be opened.
+    /// The file is missing or cannot be opened.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = BufReader::with_capacity(BUFFER_BYTES, File::open(path)?);
         Ok(Self { file, buffer: Vec::new(), failed: false, of: PhantomData })
     }
 
-    /// Of the bytes that were not read yet.
+    /// Hashes the bytes that have not been read yet.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -83,7 +84,7 @@ impl<M: Message + Default> DelimitedReader<M> {
         M::decode(self.buffer.as_slice()).map(Some).map_err(|cause| io::Error::new(io::ErrorKind::InvalidData, cause))
     }
 
-    /// `None` at the end of the file, which is only before a message's first byte.
+    /// Returns `None` at the end of the file, which is valid only between messages.
     fn read_length(&mut self) -> io::Result<Option<u64>> {
         let mut length = 0;
         for shift in (0..63).step_by(7) {

@@ -19,9 +19,9 @@ use serde::{Deserialize, Serialize};
 
 use super::live::{EarlierRun, LiveFacts};
 
-/// Where runs go unless they are told otherwise, from where the tool was started.
+/// The default folder for runs, relative to the working directory.
 pub const DRILLS: &str = "target/drills";
-/// Of `run.json`.
+/// The schema version of `run.json`.
 pub const RUN_SCHEMA: u32 = 1;
 
 #[derive(Debug, Clone)]
@@ -30,10 +30,10 @@ pub struct RunFolder {
 }
 
 impl RunFolder {
-    /// Makes a new folder with its sub-folders.
+    /// Creates a new folder with its subfolders.
     ///
     /// # Errors
-    /// It exists already, or cannot be made.
+    /// The folder already exists, or cannot be created.
     pub fn create(root: &Path) -> io::Result<Self> {
         if let Some(parent) = root.parent() {
             std::fs::create_dir_all(parent)?;
@@ -46,7 +46,7 @@ impl RunFolder {
     }
 
     /// # Errors
-    /// It is no folder of a run.
+    /// The folder is not a run's.
     pub fn open(root: &Path) -> io::Result<Self> {
         let folder = Self { root: root.to_owned() };
         if !folder.facts().is_file() {
@@ -85,7 +85,7 @@ impl RunFolder {
         self.root.join("log.bin")
     }
 
-    /// Length-delimited `WatchLedgerResponse`, those with events: as they were told.
+    /// Length-delimited `WatchLedgerResponse`: those with events, as they were received.
     #[must_use]
     pub fn events(&self) -> PathBuf {
         self.root.join("events.bin")
@@ -142,7 +142,7 @@ pub struct RunFacts {
     pub schema: u32,
     pub scenario: String,
     pub seed: u64,
-    /// Every member of the cluster: each must be scanned.
+    /// All members of the cluster. Each must be scanned.
     pub nodes: Vec<u16>,
     /// 64 hexadecimal digits: the key that the nodes make serial codes with.
     /// In a live drill it is the public key of drill ledgers.
@@ -152,39 +152,37 @@ pub struct RunFacts {
     pub live: Option<LiveFacts>,
     #[serde(default)]
     pub bounds: Bounds,
-    /// Faults that must have landed for the run to mean anything.
+    /// Faults that must take effect for the run to be conclusive.
     #[serde(default)]
     pub required_faults: Vec<RequiredFault>,
-    /// A write through REST must have been acknowledged for the run to mean anything.
+    /// A write through REST must be acknowledged for the run to be conclusive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub requires_rest: bool,
-    /// Names of the failures of 2024 whose situation the run must have been in. Empty: an older
-    /// tool did not say.
+    /// The failures of 2024 whose conditions the run must provoke. Empty in runs of older versions.
     #[serde(default)]
     pub provoked: Vec<String>,
     /// Shed calls that carried payments, by node, from the metric of its last process. Empty if
     /// they were not collected.
     #[serde(default)]
     pub payments_shed: BTreeMap<u16, u64>,
-    /// What went wrong beside the plan, such as a node that ended by itself: such a run cannot be
-    /// held.
+    /// Unplanned problems, such as a node that exited by itself. A run with any cannot pass.
     #[serde(default)]
     pub problems: Vec<String>,
-    /// By the wall clock, milliseconds since 1970; 0: an older tool did not say.
+    /// Wall-clock time in milliseconds since 1970. 0 in runs of older versions.
     #[serde(default)]
     pub started_at_ms: u64,
     /// The tool's exit code. Absent while it runs, and permanently if it was killed or failed.
     #[serde(default)]
     pub exit: Option<u8>,
-    /// The guard that stopped a run whose nodes had broken V19 by how they ended: nothing else of
-    /// it is judged.
+    /// The guard that stopped a run in which the nodes' exit codes violated V19. Nothing else is
+    /// checked in such a run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<String>,
-    /// Prints this run again.
+    /// The command that repeats this run.
     #[serde(default)]
     pub command: String,
-    /// Of the tool and of the nodes' program, by name: version, revision, and what else a build
-    /// says of itself.
+    /// The version, revision and other build details of the tool and of the nodes' program, by
+    /// name.
     #[serde(default)]
     pub versions: BTreeMap<String, String>,
     /// Absent if the scenario fixed its rate.
@@ -196,7 +194,8 @@ pub struct RunFacts {
     /// Each run of `stampede reconcile --apply`. Absent unless the scenario can lose notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reconciliations: Option<Vec<ReconcileRun>>,
-    /// The plan as resolved from the seed; kept for people and for shrinking, not judged.
+    /// The plan that the seed produced. It is kept for readers and for shrinking, and is not
+    /// checked.
     #[serde(default)]
     pub plan: serde_json::Value,
 }
@@ -259,7 +258,7 @@ impl fmt::Display for Sizing {
 }
 
 impl RunFacts {
-    /// Replaces the file as a whole: a tool that dies leaves the old one or the new one.
+    /// Replaces the file by renaming, so a crash of the tool leaves either the old or the new one.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -283,7 +282,7 @@ impl RunFacts {
         Ok(facts)
     }
 
-    /// Adds what the tool exits with.
+    /// Records the tool's exit code.
     ///
     /// # Errors
     /// As [`Self::read`] and [`Self::write`].
@@ -306,22 +305,25 @@ pub struct Bounds {
     pub first_success_ms: u64,
     /// From a healthy majority until the 99th percentile of a second is back at the baseline.
     pub p99_recovery_ms: u64,
-    /// Back at the baseline: at most so many times the warm-up's 99th percentile...
+    /// Latency is back at the baseline if it is at most this multiple of the warm-up's 99th
+    /// percentile.
     pub p99_factor: f64,
-    /// ...or below this, whatever the warm-up showed.
+    /// Latency below this floor always counts as back at the baseline.
     pub p99_floor_ms: u64,
-    /// From the heal until every unknown is known.
+    /// From the heal until every unknown outcome is resolved.
     pub known_within_ms: u64,
-    /// After the last fault, until buyers are served as before the first. `None`: not asked for.
+    /// From the last fault until buyers are served as well as before the first. `None` if not
+    /// required.
     #[serde(default)]
     pub whole_again_ms: Option<u64>,
-    /// Of what the run issued a second at its best, during its surge. `None`: there is no surge.
+    /// The required goodput during the surge, as a share of the run's best rate. `None` if there is
+    /// no surge.
     #[serde(default)]
     pub goodput_share: Option<f64>,
-    /// By how much of itself a footprint may grow (V23). `None`: it was not watched.
+    /// The allowed relative growth of a node's footprint (V23). `None` if it is not checked.
     #[serde(default)]
     pub growth_share: Option<f64>,
-    /// The most that a node may have resident (V23).
+    /// The limit on a node's resident memory (V23).
     #[serde(default)]
     pub memory_bytes: Option<u64>,
 }
@@ -352,8 +354,8 @@ pub struct RequiredFault {
     /// empty: any.
     #[serde(default)]
     pub role: String,
-    /// Each time that the condition may become true: the numbers of its faults, which must all have
-    /// landed for it to count.
+    /// For each round in which the condition may become true, the numbers of its faults. A round
+    /// counts only if all of them took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rounds: Vec<Vec<u32>>,
 }
@@ -366,12 +368,12 @@ impl EarlierRun {
     /// # Errors
     /// The file cannot be written.
     pub fn write_all(runs: &[Self], folder: &RunFolder) -> io::Result<()> {
-        fs::write(Self::path(folder), serde_json::to_string_pretty(runs)?)
+        std::fs::write(Self::path(folder), serde_json::to_string_pretty(runs)?)
     }
 
     /// # Errors
     /// The file is missing or damaged.
     pub fn read_all(folder: &RunFolder) -> io::Result<Vec<Self>> {
-        Ok(serde_json::from_slice(&fs::read(Self::path(folder))?)?)
+        Ok(serde_json::from_slice(&std::fs::read(Self::path(folder))?)?)
     }
 }

@@ -6,9 +6,9 @@ use super::values::{OrderId, PaymentName, Text};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OrderList {
-    /// Any of these; none: all.
+    /// The states to include. Empty means all.
     pub states: Vec<OrderState>,
-    /// `None`: of every account.
+    /// `None` means every account.
     pub account: Option<Text>,
     pub placed: Period,
     pub page_size: u32,
@@ -19,9 +19,9 @@ pub struct OrderList {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PaymentList {
-    /// Any of these; none: all.
+    /// The states to include. Empty means all.
     pub states: Vec<PaymentState>,
-    /// `None`: of every gateway.
+    /// `None` means every gateway.
     pub gateway: Option<Text>,
     pub recorded: Period,
     pub page_size: u32,
@@ -30,7 +30,7 @@ pub struct PaymentList {
     pub as_of: Option<u64>,
 }
 
-/// Ledger times from the first on and before the second; 0: no bound.
+/// A half-open range of ledger times. 0 means unbounded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Period {
     pub from_ms: i64,
@@ -44,10 +44,10 @@ impl Period {
     }
 }
 
-/// What became of a payment.
+/// The state of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PaymentState {
-    /// It stands for issued stamps.
+    /// It paid for stamps that were issued.
     Applied,
     /// A refund is due, whole or in part.
     RefundDue,

@@ -66,7 +66,7 @@ pub struct PaymentSeen {
     pub outcome: PaymentOutcome,
     pub recorded: Place,
     pub recorded_at_ms: i64,
-    /// Left out in a scan, which has refunds of their own.
+    /// Absent in a scan, which lists refunds separately.
     pub refund: Option<Box<RefundSeen>>,
     /// The part of the amount that was paid on top of the price.
     pub fee_idr: i64,
@@ -86,7 +86,7 @@ pub struct RefundSeen {
     pub reason: RefundReason,
     pub due: Place,
     pub due_at_ms: i64,
-    /// `None`: it is due.
+    /// `None` while the refund is still due.
     pub settled: Option<SettlementSeen>,
     /// What partial reversals paid of it, which is no longer part of `amount_idr`.
     pub returned_idr: i64,
@@ -100,7 +100,7 @@ impl RefundSeen {
     }
 }
 
-/// As the payment's outcome says, or because its order was voided later.
+/// The reason for a refund: the payment's outcome, or a later void of its order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum RefundReason {
     OrderUnknown,
@@ -122,7 +122,7 @@ impl RefundReason {
         matches!(self, Self::Void | Self::SellerFault)
     }
 
-    /// Of a payment that issued nothing; `None`: it issued.
+    /// The reason to refund a payment with this outcome, or `None` if it issued stamps.
     #[must_use]
     pub const fn of(outcome: PaymentOutcome) -> Option<Self> {
         match outcome {
@@ -158,7 +158,7 @@ pub struct PolicySeen {
     pub version: u32,
     pub void_refund_percent: u32,
     pub void_window_ms: i64,
-    /// `None` of version 0, which no one set.
+    /// `None` for version 0, the default policy.
     pub set: Option<Place>,
     pub set_at_ms: i64,
 }
@@ -176,7 +176,7 @@ pub struct SerialsSeen {
 /// thousand codes take the space of one. Build it with [`CodesSeen::of`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CodesSeen {
-    /// 0: the answer carried none.
+    /// 0 if the response carried no codes.
     pub count: u32,
     /// First eight bytes of BLAKE3 over the codes, each followed by a line feed.
     pub fold: u64,
@@ -185,7 +185,7 @@ pub struct CodesSeen {
 impl CodesSeen {
     pub fn of<'a>(codes: impl IntoIterator<Item = &'a str>) -> Self {
         let mut codes = codes.into_iter().peekable();
-        // Most answers show none, and a hasher is large.
+        // Most responses have no codes, and a hasher is expensive to set up.
         if codes.peek().is_none() {
             return Self::default();
         }

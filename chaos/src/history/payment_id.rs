@@ -6,7 +6,7 @@ use std::ops::Deref;
 
 use super::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 
-/// Bytes of an order's id with the number of a charge, as Midtrans calls payments.
+/// The length of a Midtrans payment id: an order id followed by the number of the charge.
 const INLINE_BYTES_MAX: usize = 40;
 
 /// String of any length. A drill's ids are stored inline, because the checker reads, copies and
@@ -14,10 +14,10 @@ const INLINE_BYTES_MAX: usize = 40;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct PaymentId(Storage);
 
-/// Each text has one form: they are equal if their texts are.
+/// Each string has exactly one representation, so the derived equality compares the strings.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Storage {
-    /// UTF-8, and zeros behind its length.
+    /// UTF-8, padded with zeros.
     InPlace([u8; INLINE_BYTES_MAX], u8),
     Longer(Box<str>),
 }
@@ -93,7 +93,7 @@ impl Coded for PaymentId {
     #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let bytes = get_bytes(input)?;
-        // That it is ASCII is seen sooner than that it is UTF-8.
+        // Checking for ASCII is faster than validating UTF-8.
         match Self::in_place(bytes) {
             Some(id) if bytes.is_ascii() => Ok(id),
             _ => as_text(bytes).map(Into::into),

@@ -3,7 +3,7 @@
 use super::payment_id::PaymentId;
 use super::values::{OrderId, PaymentName, PaymentOutcome, Place, Text};
 
-/// What a report of a payment may state beyond its order and amount.
+/// The optional fields of a payment's report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PaymentDetails {
     /// The part of the amount that was paid on top of the price.
@@ -56,7 +56,7 @@ pub enum ReversedAmount {
     Rest,
 }
 
-/// Money that went back to the buyer at the gateway, and what that did.
+/// Money that went back to the buyer at the gateway, and its effect on the ledger.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReversalSeen {
     pub reference: Text,

@@ -10,9 +10,9 @@ use super::coded::Malformed;
 use super::record::{OrderId, PaymentName, Record};
 use super::writer::{FRAME_BYTES, MAGIC};
 
-/// Bytes of one record: far above an answer with long texts.
+/// The largest record, far above a response with long strings.
 const RECORD_BYTES_MAX: u32 = 1 << 20;
-/// Read at once: little enough to stay in the processor's cache.
+/// The size of one read, small enough to stay in the CPU cache.
 const READ_BYTES: usize = if cfg!(test) { 64 } else { 256 << 10 };
 
 #[derive(Debug, thiserror::Error)]
@@ -21,22 +21,22 @@ pub enum HistoryError {
     Io(#[from] io::Error),
     #[error("not a history file of a known format")]
     Format,
-    /// The file ends within a record: the tool died, or the copy is not whole.
+    /// The file ends within a record: the tool crashed, or the copy is incomplete.
     #[error("the history is torn after record {after_records}, at byte {at_byte}")]
     Torn { after_records: u64, at_byte: u64 },
     #[error("record {record} of the history is corrupt, at byte {at_byte}: {what}")]
     Damaged { record: u64, at_byte: u64, what: &'static str },
 }
 
-/// An iterator over the records. After an error there are no more: what follows damage cannot be
-/// told from noise.
+/// An iterator over the records. It ends after an error, because the data that follows corruption
+/// cannot be trusted.
 #[derive(Debug)]
 pub struct HistoryReader<R = File> {
     input: R,
-    /// Records are decoded where they were read to.
+    /// The read buffer, in which records are decoded in place.
     buffer: Vec<u8>,
     unread: Range<usize>,
-    /// Of the first record in there, with its frame.
+    /// The length of the first buffered record, including its frame.
     record_bytes: usize,
     records: u64,
     at_byte: u64,
@@ -78,12 +78,12 @@ impl<R: Read> HistoryReader<R> {
         Ok(Some(record))
     }
 
-    /// Skips to the next call that records a payment; quicker than to read all records for it. Only
-    /// its own checksum is looked at: it may be one behind damage, which the iterator does not get
-    /// to.
+    /// Skips to the next call that records a payment, which is faster than decoding every record.
+    /// Only that record's checksum is verified, so it may lie after corruption at which the
+    /// iterator would stop.
     ///
     /// # Errors
-    /// As of the iterator.
+    /// The same as the iterator's.
     pub fn next_recorded_payment(&mut self) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
         while let Some(checksum) = self.read_body()? {
             let found = codec::recorded_payment(self.body()).map_err(|Malformed(what)| self.damaged(what))?;
@@ -97,8 +97,8 @@ impl<R: Read> HistoryReader<R> {
         Ok(None)
     }
 
-    /// Has the next record whole in the buffer, and returns the checksum that its body must have;
-    /// `None` at the end.
+    /// Buffers the whole of the next record, and returns the expected checksum of its body. Returns
+    /// `None` at the end of the file.
     #[inline]
     fn read_body(&mut self) -> Result<Option<u32>, HistoryError> {
         let unread = self.fill(FRAME_BYTES)?;
@@ -116,7 +116,7 @@ impl<R: Read> HistoryReader<R> {
         Ok(Some(u32::from_le_bytes([c0, c1, c2, c3])))
     }
 
-    /// What was not stepped over yet: less than `wanted` only at the end of the input.
+    /// Returns the unconsumed bytes, which are fewer than `wanted` only at the end of the input.
     #[inline]
     fn fill(&mut self, wanted: usize) -> io::Result<&[u8]> {
         if self.unread.len() < wanted {
@@ -136,7 +136,7 @@ impl<R: Read> HistoryReader<R> {
         if crc32fast::hash(self.body()) == checksum { Ok(()) } else { Err(self.damaged("its checksum differs")) }
     }
 
-    /// Behind the record that was read.
+    /// Advances past the current record.
     fn step(&mut self) {
         self.records += 1;
         self.unread.start += self.record_bytes;
@@ -165,8 +165,8 @@ impl<R: Read> Iterator for HistoryReader<R> {
     }
 }
 
-/// Fills `buffer` as far as the input reaches; the number of bytes tells a clean end from a torn
-/// one.
+/// Fills `buffer` as far as the input allows. The returned length distinguishes a clean end from a
+/// torn one.
 fn read_up_to(input: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;
     while filled < buffer.len() {

@@ -15,14 +15,14 @@ pub use super::values::{Digest, OpId, OrderId, PaymentName, Place, SeriesCode, T
 #[derive(Debug, Clone, PartialEq)]
 pub enum Record {
     Invoke(Invoke),
-    /// At most one an op. An op without one is unknown.
+    /// At most one per op. An op without one has an unknown outcome.
     Return(Return),
-    /// The answer to a call that the tool had already given up (its `Return` said unknown).
+    /// The response to a call that the tool had abandoned, and whose `Return` is therefore unknown.
     LateReturn(Return),
     Fault(FaultEvent),
     Process(ProcessEvent),
     Provider(ProviderEvent),
-    /// (Boxed: it is twice as large as the next.)
+    /// Boxed, because it is twice as large as the next largest variant.
     Status(Box<StatusSample>),
     /// A state digest that a node reported for a log index.
     Digest {
@@ -44,8 +44,8 @@ pub enum Record {
     RealTotals(Box<RealTotals>),
 }
 
-/// How long the machine itself took to write and sync a little to the disk under the run's folder,
-/// which no fault touches.
+/// The duration of a small write and sync on the disk that holds the run's folder. No fault touches
+/// that disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MachineSync {
     /// When it began.
@@ -63,7 +63,7 @@ impl MachineSync {
 /// Why a call was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
-    /// The scenario's traffic, first send.
+    /// The first attempt of a request in the scenario's traffic.
     Traffic,
     /// The same request again, because the answer was unknown or *not done*.
     Retry,
@@ -71,11 +71,11 @@ pub enum Purpose {
     Duplicate,
     /// The same id with another body, on purpose.
     Conflict,
-    /// After the heal: what became of an unknown?
+    /// A call after the heal that resolves an unknown outcome.
     Ask,
-    /// After the heal: does the cluster still take writes?
+    /// A new write after the heal, which shows that the cluster still accepts writes.
     FreshWrite,
-    /// A notice that the gateway did not sign: it must be refused, unread.
+    /// A notification that the gateway did not sign. It must be rejected without effect.
     Forged,
     /// A clerk's wrong entry, which is corrected before the true one is sent under the same id.
     Mistake,
@@ -89,16 +89,17 @@ pub enum Purpose {
 pub struct Invoke {
     pub op: OpId,
     pub at_ns: u64,
-    /// When the open-loop schedule wanted it sent; latency counts from here. At most `at_ns`.
+    /// The time at which the open-loop schedule was due to send it, from which latency is measured.
+    /// At most `at_ns`.
     pub intended_ns: u64,
-    /// Worker or buyer: calls of one session, one after the other.
+    /// The worker or buyer. The calls of one session are sequential.
     pub session: u32,
     /// Node id that was called.
     pub node: u16,
     pub purpose: Purpose,
     /// It was sent through REST, and not over gRPC or as a webhook notification.
     pub through_rest: bool,
-    /// Of commands that were sent in one batch call: its number, from 1. 0: a unary call.
+    /// The number of the batch call that carried the command, counted from 1. 0 for a unary call.
     pub batch: u64,
     pub request: Request,
 }
@@ -109,7 +110,7 @@ pub enum Consistency {
     Stale,
 }
 
-/// The body, whole: two requests are the same exactly if these are equal.
+/// The complete request. Two requests are the same exactly if these values are equal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
     OpenSeries {
@@ -119,7 +120,7 @@ pub enum Request {
         face_value_idr: i64,
         payment_window_ms: i64,
     },
-    /// A restored cluster opens a new series only if it is told the first number to issue.
+    /// A restored cluster opens a new series only if it is given the first number to issue.
     OpenSeriesWithFloor {
         series: SeriesCode,
         first_number: u64,
@@ -189,8 +190,8 @@ pub enum Request {
         document: Option<Digest>,
     },
     GetPolicy,
-    /// `page_token` is opaque; `after` is what it stands for: when the last refund of the page
-    /// before became due.
+    /// `page_token` is opaque, so `after` records what it stands for: the position at which the
+    /// last refund of the previous page became due.
     ListRefundsDue {
         page_size: u32,
         page_token: Text,
@@ -232,8 +233,8 @@ impl Request {
         if let Self::PlaceOrder { order, .. } = self { Some(*order) } else { None }
     }
 
-    /// Reads are, unless they ask for less by name; of a list the first page is, the others are of
-    /// its index. (Writes always.)
+    /// Writes are always linearizable, and so are reads unless they ask to be stale. In a list only
+    /// the first page is; later pages are read at its index.
     #[must_use]
     pub const fn is_linearizable(&self) -> bool {
         match self {
@@ -247,7 +248,7 @@ impl Request {
     }
 }
 
-/// Written when the call answered, or when the tool gave it up.
+/// Written when the call returns, or when the tool abandons it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Return {
     pub op: OpId,
@@ -266,7 +267,7 @@ pub enum Outcome {
     Refused { reason: Text, field: Text, place: Option<Place>, term: u64 },
     /// `effect: retry`: nothing was proposed.
     NotDone { reason: Text },
-    /// `effect: unknown`, a time-out, a broken connection, an error that does not say.
+    /// `effect: unknown`, a timeout, a broken connection, or an error that states no effect.
     Unknown { why: Text },
 }
 
@@ -294,7 +295,7 @@ pub enum WriteAnswer {
         outcome: PaymentOutcome,
         serials: Option<SerialsSeen>,
     },
-    /// The answer to a gateway's notice: it tells no serials.
+    /// The response to a gateway's notification, which contains no serials.
     Noticed {
         outcome: PaymentOutcome,
     },
@@ -316,7 +317,7 @@ pub enum WriteAnswer {
 }
 
 impl WriteAnswer {
-    /// What became of a payment; `None` of another write.
+    /// The outcome of a payment, or `None` for any other write.
     #[must_use]
     pub const fn payment_outcome(&self) -> Option<PaymentOutcome> {
         match self {
@@ -328,8 +329,8 @@ impl WriteAnswer {
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Read {
-    /// The log index that the answer is good for; absent if the answer did not say (a forged
-    /// serial, or a server that forgot to: the checker tells these apart).
+    /// The log index at which the read was served. It is absent for a forged serial, or if the
+    /// server wrongly omitted it; the checker distinguishes the two.
     pub read_index: Option<u64>,
     pub ledger_time_ms: i64,
     pub answer: ReadAnswer,

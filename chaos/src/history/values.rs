@@ -4,7 +4,7 @@ use ecow::EcoString;
 
 use super::payment_id::PaymentId;
 
-/// Short text, kept whole: names, reasons, codes.
+/// A short string, such as a name, a reason or a code. It is never truncated.
 pub type Text = EcoString;
 /// A UUID's bytes.
 pub type OrderId = [u8; 16];
@@ -13,11 +13,11 @@ pub type SeriesCode = [u8; 3];
 /// SHA-256 of a document.
 pub type Digest = [u8; 32];
 
-/// Names one call of the tool (of a batch: one command). Unique in a run; from 1.
+/// Identifies one call, or one command of a batch. Unique within a run, and counted from 1.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpId(pub u64);
 
-/// Where a command stands: log index, then offset within the entry.
+/// A command's log position: the log index, then the offset within the entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
     pub log_index: u64,
@@ -36,7 +36,7 @@ pub struct PaymentName {
     pub payment_id: PaymentId,
 }
 
-/// In the order of the protocol file.
+/// The outcome of a payment. The variants are in the order of the protocol file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum PaymentOutcome {
     Applied,
@@ -48,7 +48,7 @@ pub enum PaymentOutcome {
     NoStock,
 }
 
-/// `None` if it is no UUID.
+/// Returns `None` unless the text is a UUID.
 #[must_use]
 pub fn order_id(text: &str) -> Option<OrderId> {
     uuid::Uuid::try_parse(text).ok().map(uuid::Uuid::into_bytes)
@@ -59,7 +59,7 @@ pub fn order_text(order: OrderId) -> String {
     uuid::Uuid::from_bytes(order).to_string()
 }
 
-/// `None` if it has not three bytes.
+/// Returns `None` unless the text has three bytes.
 #[must_use]
 pub fn series_code(text: &str) -> Option<SeriesCode> {
     text.as_bytes().try_into().ok()

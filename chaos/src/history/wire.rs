@@ -147,7 +147,7 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
     })
 }
 
-/// By what it is kept under, and the stamp.
+/// Returns the stamping with its key: the order and the document.
 #[must_use]
 pub fn stamping(wire: &admin::Stamping) -> Option<((OrderId, Digest), StampingSeen)> {
     let key = (order_id(&wire.order_id)?, digest(&wire.document_sha256)?);
@@ -155,7 +155,7 @@ pub fn stamping(wire: &admin::Stamping) -> Option<((OrderId, Digest), StampingSe
     Some((key, StampingSeen { series, number: wire.number, place, stamped_at_ms: wire.stamped_at_ms }))
 }
 
-/// `None` if it has not 32 bytes.
+/// Returns `None` unless the digest has 32 bytes.
 #[must_use]
 pub fn digest(wire: &[u8]) -> Option<Digest> {
     wire.try_into().ok()

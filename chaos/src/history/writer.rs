@@ -25,9 +25,9 @@ use super::record::{OpId, Record};
 pub(super) const MAGIC: &[u8; 8] = b"STPHIS\0\x02";
 /// Before each record: its length and the CRC-32 of its bytes, both 32 bits, little-endian.
 pub(super) const FRAME_BYTES: usize = 8;
-/// Records that wait for the writer thread: a second of the heaviest load that the tool makes.
+/// The queue's capacity in records: one second of the tool's heaviest load.
 const QUEUE_RECORDS_MAX: usize = 65_536;
-/// How long the writer lets records gather when there were none.
+/// How long the writer sleeps when the queue is empty.
 const GATHER: Duration = Duration::from_millis(2);
 /// Bytes of one write to the file.
 const BATCH_BYTES_MAX: usize = 256 * 1024;
@@ -48,7 +48,7 @@ impl RunClock {
         u64::try_from(self.0.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// The run's time of an instant; 0 if it lies before the start.
+    /// Converts an instant to the run's time, or to 0 if it precedes the start.
     #[must_use]
     pub fn ns_of(&self, instant: Instant) -> u64 {
         u64::try_from(instant.saturating_duration_since(self.0).as_nanos()).unwrap_or(u64::MAX)
@@ -60,7 +60,7 @@ impl RunClock {
 #[error("the history can no longer be written")]
 pub struct HistoryClosed;
 
-/// Hands records over. Cheap to clone; one for each task.
+/// A handle that sends records to the writer. It is cheap to clone, so each task has its own.
 #[derive(Debug, Clone)]
 pub struct Recorder {
     queue: SyncSender<Record>,
@@ -75,7 +75,7 @@ impl Recorder {
         OpId(self.next_op.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Calls that were given a number.
+    /// The number of op ids that have been allocated.
     #[must_use]
     pub fn ops_so_far(&self) -> u64 {
         self.next_op.load(Ordering::Relaxed) - 1
@@ -96,7 +96,8 @@ impl Recorder {
         self.clock.now_ns()
     }
 
-    /// An `Invoke` is handed over before its call is sent, a `Return` after its call has answered.
+    /// Enqueues a record. Record an `Invoke` before its call is sent, and a `Return` after it
+    /// returns.
     ///
     /// # Errors
     /// The writer has stopped; the run cannot go on.
@@ -116,7 +117,7 @@ pub struct HistoryWriter {
 
 impl HistoryWriter {
     /// # Errors
-    /// The file exists already or cannot be made, or the thread cannot be started.
+    /// The file already exists or cannot be created, or the thread cannot be started.
     pub fn create(path: &Path, clock: RunClock) -> io::Result<(Self, Recorder)> {
         let mut file = File::create_new(path)?;
         file.write_all(MAGIC)?;
@@ -127,8 +128,8 @@ impl HistoryWriter {
         Ok((Self { queue, thread }, recorder))
     }
 
-    /// Waits until every recorder is dropped and every record is written and synced. It blocks: from async code, call it on
-    /// a thread of its own.
+    /// Waits until every recorder is dropped and every record is written and synced. It blocks, so
+    /// async code must call it on a blocking thread.
     ///
     /// # Errors
     /// A write or the sync failed: the file is torn.

@@ -77,24 +77,13 @@ impl BitFlips {
         &self.file
     }
 
-    /// Flips the bits. A second call restores them. A deleted file needs no repair.
-    ///
-    /// # Errors
-    /// It cannot be read or written.
-    pub fn turn_over(&self) -> anyhow::Result<()> {
-        match self.open() {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            opened => self.turn_over_in(&opened.with_context(|| self.file.display().to_string())?),
-        }
-    }
-
     /// A repair through this handle reaches a snapshot's hard link even if the database has deleted
     /// its own.
     pub(crate) fn open(&self) -> io::Result<File> {
         File::options().read(true).write(true).open(&self.file)
     }
 
-    /// [`Self::turn_over`], through a handle from [`Self::open`].
+    /// Flips the bits through a handle from [`Self::open`]. A second call restores them.
     pub(crate) fn turn_over_in(&self, file: &File) -> anyhow::Result<()> {
         let path = || self.file.display().to_string();
         for at in &self.at {
@@ -163,6 +152,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(deprecated, reason = "the released method must keep working")]
     fn flipping_twice_restores_the_file() {
         let folder = folder(&[("000012.sst", 50_000)]);
         let damage = BitFlips::draw(folder.path(), true, 99_991).unwrap().unwrap();

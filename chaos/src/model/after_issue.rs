@@ -35,7 +35,7 @@ impl Ledger {
             return refused(place, "ORDER_STAMPED", vec![]);
         }
         let (policy, is_buyers) = (self.policy().1, reason == RefundReason::Void);
-        // The last moment of the window is within.
+        // The window includes its last millisecond.
         if is_buyers && self.now_ms > at_ms.saturating_add(policy.void_window_ms) {
             return refused(place, "VOID_WINDOW_CLOSED", vec![]);
         }

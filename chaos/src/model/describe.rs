@@ -112,7 +112,8 @@ pub(crate) fn written(Written { answer, receipt }: &Written) -> String {
     format!("{} at {} in term {}{replayed}", written_answer(answer), receipt.place, receipt.term)
 }
 
-/// In the words of the model's answer, so that the two differ in what they say alone.
+/// Describes a response in the same words as the model's answer, so that the two texts differ only
+/// where the values do.
 pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
     model_answer(&match *answer {
         WriteAnswer::SeriesOpened => Answer::SeriesOpened,

@@ -18,7 +18,7 @@ pub struct Series {
     pub capacity: u64,
     pub face_value_idr: i64,
     pub payment_window_ms: i64,
-    /// Of orders that are issued now.
+    /// Serials of the orders that are currently issued.
     pub issued: u64,
     /// Issued and later voided. These serials are never reused.
     pub voided: u64,
@@ -58,7 +58,7 @@ pub struct Order {
     pub expires_at_ms: i64,
     pub state: OrderState,
     pub settled: Option<Settled>,
-    /// Once issued, and still when voided.
+    /// Set when the order is issued, and kept if it is voided.
     pub issued: Option<Box<Issued>>,
 }
 
@@ -79,7 +79,7 @@ pub struct Issued {
     pub first_number: u64,
     pub paid_by: PaymentName,
     pub at_ms: i64,
-    /// The n-th is on the n-th stamp.
+    /// The n-th document has the n-th stamp.
     pub documents: Vec<(Digest, Settled)>,
     /// The last stamps, which a reversal or a correction voided.
     pub revoked: u32,
@@ -110,42 +110,42 @@ pub struct Refund {
     pub amount_idr: i64,
     pub reason: RefundReason,
     pub due: Settled,
-    /// With the transfer's name.
+    /// The settlement, with the transfer's reference.
     pub settled: Option<(Text, Settled)>,
     /// What partial reversals paid of it, which is no longer part of `amount_idr`.
     pub returned_idr: i64,
 }
 
-/// What a void gives back, and until when.
+/// The share that a void refunds, and the period in which a void is allowed.
 #[derive(Debug, Clone, Copy)]
 pub struct Policy {
     pub void_refund_percent: u32,
     pub void_window_ms: i64,
-    /// `None` of version 0.
+    /// `None` for version 0.
     pub set: Option<Settled>,
 }
 
 /// In force until a policy is set.
 pub(super) const FIRST_POLICY: Policy = Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
 
-/// Orders that are passed over together by who looks for low ids.
+/// Orders per block. A search for low ids skips whole blocks.
 const BLOCK_ORDERS: usize = if cfg!(test) { 2 } else { 4_096 };
 
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
     pub series: Map<SeriesCode, Series>,
-    /// In the order of time, as payments are.
+    /// In chronological order, like the payments.
     pub orders: Table<OrderId, Order>,
     pub payments: Table<PaymentName, Payment>,
-    /// Of every payment that issued nothing, or whose stamps were voided.
+    /// The refund of every payment that issued nothing, or whose stamps were voided.
     pub refunds: BTreeMap<PaymentName, Refund>,
-    /// Not settled, oldest first. (A command makes one refund due at most.)
+    /// Unsettled refunds, oldest first. A command makes at most one refund due.
     pub refunds_due: BTreeMap<Place, PaymentName>,
     /// The name under which the payment with each alias is recorded.
     pub aliases: Map<PaymentName, PaymentName>,
     /// By the position of the wrong entry.
     pub corrections: BTreeMap<Place, CorrectionSeen>,
-    /// Version n stands at n - 1.
+    /// Version n is at index n - 1.
     pub policies: Vec<Policy>,
     pub totals: LedgerTotals,
     /// The highest time that any entry carried.
@@ -154,13 +154,13 @@ pub struct Ledger {
     pub restored_at_index: u64,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
-    /// Of each block of `orders`, the least id.
+    /// The lowest id in each block of `orders`.
     least_ids: Vec<OrderId>,
 }
 
 impl Ledger {
-    /// With room for so many orders and payments. (Room that is not used takes no memory; growing
-    /// would take it twice.)
+    /// Preallocates for this many orders and payments. Untouched capacity uses no memory, whereas
+    /// growing a table would briefly need twice its size.
     #[must_use]
     pub fn with_room(orders: usize, payments: usize) -> Self {
         let room = Default::default;
@@ -171,16 +171,16 @@ impl Ledger {
         }
     }
 
-    /// So many rows of `orders`, from the first, have all whose id is `id` or less. (Ids are nearly
-    /// in the order of time.)
+    /// The length of a prefix of `orders` that contains every order whose id is at most `id`. Ids
+    /// are nearly chronological.
     #[must_use]
     pub fn rows_up_to(&self, id: OrderId) -> usize {
         let blocks = self.least_ids.iter().rposition(|least| *least <= id).map_or(0, |last| last + 1);
         (blocks * BLOCK_ORDERS).min(self.orders.len())
     }
 
-    /// With each entry, also with one that has no command of the ledger: of a join token, or of a
-    /// new member's id.
+    /// Advances the ledger's time. Call it for every entry, including those without a ledger
+    /// command, such as a join token or a new member's id.
     pub fn take_time(&mut self, proposed_at_ms: i64) {
         self.now_ms = self.now_ms.max(proposed_at_ms);
     }
@@ -314,7 +314,7 @@ impl Ledger {
         self.orders.get_mut(&id).expect("looked up by the caller").issued = Some(Box::new(issued));
     }
 
-    /// Of an order that was issued.
+    /// The serials of an issued order.
     pub(super) fn serials(&self, id: OrderId) -> (SeriesCode, u64, u32) {
         let order = &self.orders[&id];
         let issued = order.issued.as_ref().expect("a payment was applied to it");

@@ -12,7 +12,7 @@ use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRe
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
-    /// A write of a client's (or the operator's).
+    /// A write by a client or an operator.
     Client(Request),
     /// Proposed by the leader.
     ExpireOrders { limit: u32 },
@@ -31,7 +31,7 @@ impl LoggedCommand {
         matches!(self, Self::RecordRestore { .. } | Self::SkipSerials { .. })
     }
 
-    /// That it records.
+    /// The payment that it records.
     #[must_use]
     pub fn payment(&self) -> Option<&PaymentName> {
         if let Self::Client(Request::RecordPayment { payment, .. }) = self { Some(payment) } else { None }
@@ -56,14 +56,14 @@ coded_struct! {
     Entry { term, proposed_at_ms, commands }
 }
 
-/// Consecutive entries from the beginning of the log, or of a live drill. Their commands lie in a
-/// file, in our own form, until they are asked for.
+/// Consecutive entries from the beginning of the log, or of a live drill. Their commands stay in a
+/// scratch file until they are needed.
 #[derive(Debug, Default)]
 pub struct Log {
     pub first_index: u64,
     entries: Vec<Outline>,
     commands: PathBuf,
-    /// The exported file does not hold the whole log: why not.
+    /// The reason why the exported log is incomplete, if it is.
     pub hole: Option<String>,
     /// Entries that were exported more than once, and compared.
     pub compared: u64,
@@ -71,30 +71,26 @@ pub struct Log {
     pub conflicts: Vec<u64>,
 }
 
-/// What is kept of an entry.
+/// The part of an entry that is kept in memory.
 #[derive(Debug, Clone, Copy)]
 pub struct Outline {
     pub term: u64,
     pub commands: u32,
-    /// Those of the commands that belong to other ledgers.
+    /// The number of commands that belong to other ledgers.
     pub other_commands: u32,
     bytes: u32,
     at_byte: u64,
-    /// Of all its content.
+    /// The hash of the entry's content.
     fingerprint: [u8; 16],
 }
 
 impl Log {
-    /// The commands go to the file `commands`.
+    /// Reads an exported log, and writes its commands to the file `commands`. The log of a live
+    /// drill begins at `live_index`.
     ///
     /// # Errors
-    /// The exported file is missing, torn, or holds what cannot be a command; or the other one
-    /// cannot be written.
-    pub fn read(exported: &Path, commands: PathBuf) -> io::Result<Self> {
-        Self::read_since(None, exported, commands)
-    }
-
-    /// As [`Self::read`]. The log of a live drill begins at `live_index`.
+    /// The exported file is missing, torn or contains an invalid command, or `commands` cannot be
+    /// written.
     pub(crate) fn read_since(live_index: Option<u64>, exported: &Path, commands: PathBuf) -> io::Result<Self> {
         let mut log = Self { commands, ..Self::default() };
         let mut file = BufWriter::new(File::create(&log.commands)?);
@@ -121,7 +117,7 @@ impl Log {
         Ok(log.with_entries(entries, live_index.unwrap_or(1)))
     }
 
-    /// Nothing is known of it.
+    /// An empty log, for an export that cannot be read.
     #[must_use]
     pub fn unreadable(why: String) -> Self {
         Self { hole: Some(why), ..Self::default() }
@@ -129,8 +125,8 @@ impl Log {
 
     fn with_entries(mut self, entries: BTreeMap<u64, Outline>, first_index_max: u64) -> Self {
         self.first_index = entries.keys().next().copied().unwrap_or(0);
-        // The first entry of a log is its membership: index 0, or 1 where counting begins there.
-        // Without it, what follows would be replayed on a ledger that never was: as good as no log.
+        // The first entry of a log is its membership, at index 0 or 1. Without it the rest would be
+        // replayed on the wrong state, so the log is unusable.
         if self.first_index > first_index_max {
             self.hole = Some(format!("the exported log begins at index {}", self.first_index));
             self.first_index = 0;
@@ -149,7 +145,7 @@ impl Log {
         self
     }
 
-    /// Without its commands.
+    /// An entry, without its commands.
     #[must_use]
     pub fn entry(&self, index: u64) -> Option<&Outline> {
         let at = usize::try_from(index.checked_sub(self.first_index)?).ok()?;
@@ -168,7 +164,7 @@ impl Log {
         self.entries.get(at(after)?..at(through)?)
     }
 
-    /// Some command stands there.
+    /// Whether there is a command at this position.
     #[must_use]
     pub fn holds(&self, place: Place) -> bool {
         self.entry(place.log_index).is_some_and(|entry| place.offset < entry.commands)
@@ -180,10 +176,10 @@ impl Log {
         (self.first_index + self.entries.len() as u64).saturating_sub(1)
     }
 
-    /// Those of the entries at `indexes` that are there, with their commands.
+    /// Reads the entries at `indexes` that exist, with their commands.
     ///
     /// # Errors
-    /// The file of the commands is not there, or an entry cannot be read.
+    /// The file of commands is missing, or an entry cannot be read.
     pub fn read_some(&self, indexes: &BTreeSet<u64>) -> io::Result<BTreeMap<u64, Entry>> {
         let there: Vec<(u64, &Outline)> = indexes.iter().filter_map(|index| Some((*index, self.entry(*index)?))).collect();
         if there.is_empty() {
@@ -196,7 +192,7 @@ impl Log {
     /// Every entry with its commands, in the order of the log.
     ///
     /// # Errors
-    /// The file of the commands is not there; an entry, if it cannot be read.
+    /// The file of commands is missing. The iterator yields an error for an unreadable entry.
     pub fn read_entries(&self) -> io::Result<impl Iterator<Item = io::Result<(u64, Entry)>> + '_> {
         let mut reader = (!self.entries.is_empty()).then(|| EntryReader::open(&self.commands)).transpose()?;
         Ok((self.first_index..).zip(&self.entries).map(move |(index, outline)| {
@@ -218,7 +214,7 @@ impl EntryReader {
     }
 
     fn read(&mut self, outline: &Outline) -> io::Result<Entry> {
-        // Exports overlap, so entries may stand in another order.
+        // Exports overlap, so the entries in the file may be out of order.
         if outline.at_byte != self.at_byte {
             self.file.seek(SeekFrom::Start(outline.at_byte))?;
         }
@@ -243,7 +239,7 @@ impl Entry {
         Ok(Self { term: message.term, proposed_at_ms: message.proposed_at_ms, commands })
     }
 
-    /// `encoded`: the entry's own bytes, which stand at `at_byte`.
+    /// `encoded` is the entry's encoding, which is stored at `at_byte`.
     fn outline(&self, encoded: &[u8], at_byte: u64) -> io::Result<Outline> {
         let mut fingerprint = [0; 16];
         fingerprint.copy_from_slice(&blake3::hash(encoded).as_bytes()[..16]);

@@ -5,7 +5,7 @@ use crate::history::{CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, P
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
-    /// Of the execution; of a replay, the original's.
+    /// The position at which the command was executed. For a replay, that of the original.
     pub place: Place,
     pub replayed: bool,
     pub answer: Answer,
@@ -68,7 +68,7 @@ coded_enum! {
 }
 
 impl Answer {
-    /// It changed the ledger (if it is no replay).
+    /// Whether the command changed the ledger, unless it is a replay.
     #[must_use]
     pub const fn has_effect(&self) -> bool {
         !matches!(self, Self::Refused { .. })

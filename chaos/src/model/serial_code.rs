@@ -12,7 +12,7 @@ use crate::history::{CodesSeen, SeriesCode};
 
 const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const CODE_CHARS: usize = 22;
-/// Of the number and of the tag.
+/// The digits of the number, and also of the tag.
 const FIELD_DIGITS: usize = 9;
 
 /// Makes and verifies codes under one key.
@@ -44,8 +44,8 @@ impl SerialCodes {
         text
     }
 
-    /// A code of that stamp that nobody with the key made: another tag under a right check character. Who checks the character
-    /// alone takes it for genuine.
+    /// A forged code for this stamp: a wrong tag with a valid check character, so only the key
+    /// reveals the forgery.
     #[must_use]
     pub fn forged(&self, series: SeriesCode, number: u64) -> String {
         let mut text = self.code(series, number);
@@ -56,7 +56,7 @@ impl SerialCodes {
         text
     }
 
-    /// What an answer with exactly these codes folds to.
+    /// The fold of a response that has exactly these codes.
     #[must_use]
     pub fn fold(&self, series: SeriesCode, first_number: u64, quantity: u32) -> CodesSeen {
         let codes: Vec<_> = (0..u64::from(quantity)).map(|at| self.code(series, first_number.saturating_add(at))).collect();

@@ -70,10 +70,10 @@ fn fault_row(fault: &FaultTimes) -> Markup {
             td { (nodes.join(", ")) " " small { (fault.role) } }
             @match fault.injected_ms {
                 Some(at_ms) => { td.n { (timestamp(at_ms)) } }
-                None => { td colspan="7" { span.unsure { "found no target" } } }
+                None => { td colspan="7" { span.warn { "found no target" } } }
             }
             @if fault.injected_ms.is_some() && fault.effective_ms.is_none() {
-                td colspan="6" { span.unsure { "did not take effect" } }
+                td colspan="6" { span.warn { "did not take effect" } }
             } @else if fault.injected_ms.is_some() {
                 @let times = [since(fault.effective_ms), fault.detected_after_ms, fault.new_leader_after_ms,
                     fault.writes_after_ms, fault.recovered_after_ms, since(fault.healed_ms)];

@@ -36,13 +36,13 @@ fn anchor(finding: &Finding) -> String {
 
 fn state(finding: &Finding) -> Markup {
     let (class, word) = if finding.only_missed_objectives() {
-        ("unsure", "objective missed")
+        ("warn", "objective missed")
     } else if finding.violations > 0 {
         ("bad", Ruling::Violated.word())
     } else if finding.inconclusive.is_empty() {
         ("good", Ruling::Held.word())
     } else {
-        ("unsure", Ruling::Inconclusive.word())
+        ("warn", Ruling::Inconclusive.word())
     };
     html! { span class=(class) { (word) } }
 }
@@ -63,7 +63,7 @@ pub(super) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
 fn violation(finding: &Finding, nth: usize, shown: &Violation, proof: &Proof) -> Markup {
     html! {
         li id=(proof::violation_anchor(&finding.id, nth)) {
-            @if finding.objectives.shown.contains(&shown.text) { span.unsure { "objective: " } }
+            @if finding.objectives.shown.contains(&shown.text) { span.warn { "objective: " } }
             (shown.text)
             @if !shown.ops.is_empty() || shown.log_index.is_some() {
                 " "
@@ -97,9 +97,9 @@ pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
 
 fn failure_result(failure: &Failure2024) -> Markup {
     let is_good = failure.checked > 0 && failure.inconclusive.is_empty();
-    let class = if failure.finding().only_missed_objectives() { "unsure" } else { "bad" };
+    let class = if failure.finding().only_missed_objectives() { "warn" } else { "bad" };
     html! {
         @if failure.violations > 0 { a href={ "#" (anchor(&failure.finding())) } { span class=(class) { (grouped(failure.violations)) } } }
-        @else { span class=(if is_good { "good" } else { "unsure" }) { (failure.state()) } }
+        @else { span class=(if is_good { "good" } else { "warn" }) { (failure.state()) } }
     }
 }

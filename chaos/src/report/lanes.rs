@@ -21,7 +21,7 @@ impl Bar {
     fn draw(&self) -> Markup {
         let (top, height) = match self.class {
             // Below the bar of the fault itself.
-            "felt" => (HEIGHT * 0.82, HEIGHT * 0.18),
+            "impact" => (HEIGHT * 0.82, HEIGHT * 0.18),
             _ => (HEIGHT * 0.15, HEIGHT * 0.6),
         };
         html! {
@@ -39,8 +39,8 @@ pub(super) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) 
     html! {
         div class="keys" {
             span class="swatch landing" { "injected → effective" }
-            span class="swatch hurt" { "effective → healed" }
-            span class="swatch felt" { "until latency recovered" }
+            span class="swatch effective" { "effective → healed" }
+            span class="swatch impact" { "until latency recovered" }
             span class="swatch missed" { "did not take effect" }
             span class="swatch led" { "leader" }
             span class="swatch down" { "fault target" }
@@ -103,11 +103,11 @@ fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {
     );
     let mut bars = vec![
         Bar { from_ms: injected, to_ms: effective, class: "landing", title: title.clone() },
-        Bar { from_ms: effective, to_ms: healed, class: "hurt", title },
+        Bar { from_ms: effective, to_ms: healed, class: "effective", title },
     ];
     if let Some(after) = fault.recovered_after_ms {
         let title = format!("{what}: write latency recovered after {}", duration(after));
-        bars.push(Bar { from_ms: injected, to_ms: injected + after, class: "felt", title });
+        bars.push(Bar { from_ms: injected, to_ms: injected + after, class: "impact", title });
     }
     bars
 }

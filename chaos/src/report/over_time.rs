@@ -165,7 +165,7 @@ pub(super) fn over_time(evidence: &Evidence, writes: &[Acknowledged], faults: &[
         }
         div class="stack" data-length-ms=(length_ms) data-fine-below-ms=(width_ms * FINE_BELOW_SLICES) {
             (lanes::lanes(evidence, faults, length_ms))
-            @for one in &PLOTS { (figure(one, &coarse, &fine, faults, length_ms)) }
+            @for one in &PLOTS { (chart(one, &coarse, &fine, faults, length_ms)) }
             (row(&html! {}, &html! {}, &plot::time_axis(length_ms)))
             div class="cursor" hidden {}
             div class="brush" hidden {}
@@ -178,7 +178,7 @@ pub(super) fn row(caption: &Markup, scale: &Markup, drawing: &Markup) -> Markup 
     html! { div class="row" { div class="caption" { (caption) } div class="scales" { (scale) } div class="drawing" { (drawing) } } }
 }
 
-fn figure(plot: &Plot, coarse: &Slices, fine: &Slices, faults: &[FaultTimes], length_ms: u64) -> Markup {
+fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, faults: &[FaultTimes], length_ms: u64) -> Markup {
     let caption = html! {
         b { (plot.title) } " " small { (plot.unit) }
         @for curve in plot.curves { span class={ "key " (curve.colour) } { (curve.name) " " output {} } }

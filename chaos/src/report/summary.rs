@@ -39,14 +39,14 @@ fn reason(verdict: &Verdict) -> String {
         }
         Ruling::Violated => format!("Violated: {}.", names(|finding| finding.violations > 0).join(", ")),
         Ruling::Inconclusive => {
-            let unsure = names(|finding| !finding.inconclusive.is_empty());
-            format!("These checks were inconclusive: {}.", unsure.join(", "))
+            let inconclusive = names(|finding| !finding.inconclusive.is_empty());
+            format!("These checks were inconclusive: {}.", inconclusive.join(", "))
         }
     }
 }
 
 pub(super) fn tiles(verdict: &Verdict) -> Markup {
-    let landed: u64 = verdict.faults.values().sum();
+    let effective: u64 = verdict.faults.values().sum();
     let planned = verdict.fault_times.len();
     let mut tiles = vec![(
         "orders issued",
@@ -76,7 +76,7 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         tiles.push(("calls through REST", grouped(rest.total), format!("{} acknowledged writes", grouped(rest.written))));
     }
     let kinds: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    tiles.push(("effective faults", format!("{landed} of {planned}"), kinds.join(", ")));
+    tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let of = format!("longest of {count} leader kills, median {}", duration(median));
         tiles.push(("write pause", duration(max), of));

@@ -55,10 +55,10 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
     }
     loop {
         tokio::time::sleep(limits::GUARD_POLL_INTERVAL).await;
-        let are_told_to_end = cluster.nodes().iter().all(Node::is_told_to_end);
+        let are_exits_expected = cluster.nodes().iter().all(Node::is_exit_expected);
         let statuses = cluster.statuses().await;
         let now = Instant::now();
-        let silent = silence.as_mut().and_then(|silence| silence.observe(!statuses.is_empty(), are_told_to_end, now));
+        let silent = silence.as_mut().and_then(|silence| silence.observe(!statuses.is_empty(), are_exits_expected, now));
         let at_risk = money.as_mut().and_then(|money| money.observe(at_risk_idr(&statuses), now));
         if let Some(reason) = silent.or(at_risk) {
             return reason;
@@ -75,9 +75,9 @@ struct NoContactGuard {
 }
 
 impl NoContactGuard {
-    /// `are_told_to_end`: every node is expected to exit, because of a fault or the end of the run.
-    fn observe(&mut self, any_responds: bool, are_told_to_end: bool, now: Instant) -> Option<String> {
-        let is_silent = self.last.is_some() && !any_responds && !are_told_to_end;
+    /// `are_exits_expected`: every node is expected to exit, because of a fault or the end of the run.
+    fn observe(&mut self, any_responds: bool, are_exits_expected: bool, now: Instant) -> Option<String> {
+        let is_silent = self.last.is_some() && !any_responds && !are_exits_expected;
         if !is_silent {
             self.last = if any_responds { Some(now) } else { self.last.map(|_| now) };
             return None;
@@ -142,7 +142,8 @@ mod tests {
     /// Each poll is a second, whether any node responds, and whether all are expected to exit.
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
         let (mut silence, start) = (NoContactGuard { allowed: Duration::from_secs(10), last: None }, Instant::now());
-        let look = |(s, answers, told): &(u64, bool, bool)| silence.observe(*answers, *told, start + Duration::from_secs(*s));
+        let look =
+            |(s, answers, stopping): &(u64, bool, bool)| silence.observe(*answers, *stopping, start + Duration::from_secs(*s));
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }
 
@@ -155,10 +156,10 @@ mod tests {
 
     #[test]
     fn starting_or_stopped_nodes_do_not_trip_no_contact() {
-        let (answers, silent, told) = (|s| (s, true, false), |s| (s, false, false), |s| (s, false, true));
+        let (answers, silent, stopping) = (|s| (s, true, false), |s| (s, false, false), |s| (s, false, true));
         assert_eq!(silence(&[silent(0), silent(30)]), [false, false]);
-        assert_eq!(silence(&[answers(0), told(5), told(60)]), [false, false, false]);
-        let started_again = silence(&[answers(0), told(5), told(60), silent(61), silent(70), silent(71)]);
+        assert_eq!(silence(&[answers(0), stopping(5), stopping(60)]), [false, false, false]);
+        let started_again = silence(&[answers(0), stopping(5), stopping(60), silent(61), silent(70), silent(71)]);
         assert_eq!(started_again, [false, false, false, false, false, true], "from when they should have come");
     }
 

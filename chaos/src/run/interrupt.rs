@@ -25,7 +25,7 @@ impl Interrupt {
             let _within = runtime.enter();
             (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?)
         };
-        let (tell, told) = watch::channel(false);
+        let (sender, receiver) = watch::channel(false);
         thread::Builder::new().name("interrupt".into()).spawn(move || {
             runtime.block_on(async {
                 loop {
@@ -35,11 +35,11 @@ impl Interrupt {
                         _ = terminations.recv() => {}
                         _ = hang_ups.recv() => {}
                     }
-                    tell.send_replace(true);
+                    sender.send_replace(true);
                 }
             });
         })?;
-        Ok(Self(told))
+        Ok(Self(receiver))
     }
 
     /// An interrupt that never fires.
@@ -50,7 +50,7 @@ impl Interrupt {
 
     /// Waits for a signal. Returns at once if one has already arrived.
     pub async fn wait(&self) {
-        if self.0.clone().wait_for(|is_told| *is_told).await.is_err() {
+        if self.0.clone().wait_for(|is_interrupted| *is_interrupted).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -96,15 +96,15 @@ mod tests {
 
     #[test]
     fn interrupt_abandons_the_work() {
-        let (tell, told) = watch::channel(false);
+        let (sender, receiver) = watch::channel(false);
         let (started, has_started) = std::sync::mpsc::channel();
         let (end, may_end) = std::sync::mpsc::channel::<()>();
         let teller = thread::spawn(move || {
             has_started.recv().unwrap();
-            tell.send_replace(true);
-            tell
+            sender.send_replace(true);
+            sender
         });
-        let done = Interrupt(told).unless(move || {
+        let done = Interrupt(receiver).unless(move || {
             started.send(()).unwrap();
             // Only the interrupt ends the wait for it.
             let _ended = may_end.recv();

@@ -42,14 +42,14 @@ pub(crate) async fn listen(address: Option<SocketAddr>) -> anyhow::Result<Option
 }
 
 /// Serves scrapes until the future is dropped. Does nothing without a listener.
-pub(crate) async fn serve(listener: Option<TcpListener>, told: MetricsSource) -> Infallible {
+pub(crate) async fn serve(listener: Option<TcpListener>, source: MetricsSource) -> Infallible {
     let Some(listener) = listener else { return std::future::pending().await };
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             Some(_) = connections.join_next() => {}
             accepted = listener.accept(), if connections.len() < limits::CONCURRENT_SCRAPES_MAX => match accepted {
-                Ok((stream, _)) => drop(connections.spawn(serve_connection(stream, told.clone()))),
+                Ok((stream, _)) => drop(connections.spawn(serve_connection(stream, source.clone()))),
                 // An error such as too many open files would recur at once.
                 Err(_) => tokio::time::sleep(limits::SCRAPE_ACCEPT_PAUSE).await,
             },
@@ -57,9 +57,9 @@ pub(crate) async fn serve(listener: Option<TcpListener>, told: MetricsSource) ->
     }
 }
 
-async fn serve_connection(stream: TcpStream, told: MetricsSource) {
+async fn serve_connection(stream: TcpStream, source: MetricsSource) {
     let service = service_fn(move |request: Request<Incoming>| {
-        let response = respond(request.uri().path(), &told);
+        let response = respond(request.uri().path(), &source);
         async { response }
     });
     let mut server = http1::Builder::new();
@@ -68,21 +68,21 @@ async fn serve_connection(stream: TcpStream, told: MetricsSource) {
     let _gone = server.serve_connection(TokioIo::new(stream), service).await;
 }
 
-fn respond(path: &str, told: &MetricsSource) -> hyper::http::Result<Response<Full<Bytes>>> {
+fn respond(path: &str, source: &MetricsSource) -> hyper::http::Result<Response<Full<Bytes>>> {
     if path != "/metrics" {
         return Response::builder().status(StatusCode::NOT_FOUND).body(Full::from("see /metrics\n"));
     }
-    Response::builder().header(CONTENT_TYPE, TEXT).header(CACHE_CONTROL, "no-store").body(Full::from(page(told)))
+    Response::builder().header(CONTENT_TYPE, TEXT).header(CACHE_CONTROL, "no-store").body(Full::from(page(source)))
 }
 
 /// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
-fn page(told: &MetricsSource) -> String {
-    let on = told.faults.now();
+fn page(source: &MetricsSource) -> String {
+    let on = source.faults.now();
     let mut page = String::new();
     let mut line = |text: std::fmt::Arguments<'_>| writeln!(page, "{text}").expect("writing to a string cannot fail");
     line(format_args!("# HELP stampede_drill_info Scenario and seed of the current run. Always 1."));
     line(format_args!("# TYPE stampede_drill_info gauge"));
-    line(format_args!("stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1", told.scenario, told.seed));
+    line(format_args!("stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1", source.scenario, source.seed));
     line(format_args!("# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."));
     line(format_args!("# TYPE stampede_drill_active gauge"));
     for kind in FaultKind::ALL {
@@ -93,12 +93,12 @@ fn page(told: &MetricsSource) -> String {
     line(format_args!("# HELP stampede_drill_faults_total Faults injected, by kind."));
     line(format_args!("# TYPE stampede_drill_faults_total counter"));
     for kind in FaultKind::ALL {
-        let fired = told.faults.fired(kind.name());
+        let fired = source.faults.fired(kind.name());
         line(format_args!("stampede_drill_faults_total{{fault=\"{}\"}} {fired}", kind.name()));
     }
     line(format_args!("# HELP stampede_drill_faults_landed_total Faults that took effect."));
     line(format_args!("# TYPE stampede_drill_faults_landed_total counter"));
-    line(format_args!("stampede_drill_faults_landed_total {}", told.faults.landed()));
+    line(format_args!("stampede_drill_faults_landed_total {}", source.faults.effective_count()));
     page
 }
 
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
     use crate::history::{FaultEvent, FaultStage, NodeRole};
 
-    fn told(faults: ActiveFaults) -> MetricsSource {
+    fn source(faults: ActiveFaults) -> MetricsSource {
         MetricsSource { scenario: "smoke".to_owned(), seed: 7, faults }
     }
 
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn active_fault_counts_once_until_undone() {
         let faults = ActiveFaults::default();
-        let all = page(&told(faults.clone()));
+        let all = page(&source(faults.clone()));
         assert_eq!(all.lines().filter(|line| line.starts_with("stampede_drill_active{")).count(), FaultKind::ALL.len());
         assert_eq!(active(&all), Vec::<&str>::new());
         let [kind, ..] = FaultKind::ALL;
@@ -132,13 +132,13 @@ mod tests {
             faults.note(&step(4, node, kind, FaultStage::Injected));
             faults.note(&step(4, node, kind, FaultStage::Effective));
         }
-        let now = page(&told(faults.clone()));
+        let now = page(&source(faults.clone()));
         assert_eq!(active(&now), [format!("stampede_drill_active{{fault=\"{}\"}} 1", kind.name())]);
         assert!(now.contains("stampede_drill_faults_landed_total 1\n"), "{now}");
         for node in [1, 2] {
             faults.note(&step(4, node, kind, FaultStage::Healed));
         }
-        let after = page(&told(faults));
+        let after = page(&source(faults));
         assert_eq!(active(&after), Vec::<&str>::new());
         assert!(after.contains(&format!("stampede_drill_faults_total{{fault=\"{}\"}} 1\n", kind.name())), "{after}");
     }
@@ -156,7 +156,7 @@ mod tests {
         let listener = listen(Some("127.0.0.1:0".parse().unwrap())).await.unwrap();
         let address = listener.as_ref().unwrap().local_addr().unwrap();
         tokio::select! {
-            never = serve(listener, told(ActiveFaults::default())) => match never {},
+            never = serve(listener, source(ActiveFaults::default())) => match never {},
             (page, other) = async { (get(address, "/metrics").await, get(address, "/").await) } => {
                 assert!(page.starts_with("HTTP/1.1 200") && page.contains("stampede_drill_info{scenario=\"smoke\",seed=\"7\"} 1"), "{page}");
                 assert!(other.starts_with("HTTP/1.1 404"), "{other}");

@@ -122,11 +122,11 @@ pub struct RunProblems {
 
 /// # Errors
 /// The tool or its environment failed, so the folder says nothing about the system.
-pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
-    run_watching(None, options, interrupt)
-}
-
-fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
+pub(crate) fn run_watching(
+    alerts: Option<&AlertWatch>,
+    options: &Options,
+    interrupt: &Interrupt,
+) -> anyhow::Result<(RunFolder, RunEnd)> {
     if options.scenario.traffic.uses_rest() {
         raise_open_files_limit().context("raising the limit on open files")?;
     }
@@ -153,7 +153,7 @@ fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Inte
             recorder: recorder.clone(),
             progress: &progress,
         };
-        let told =
+        let source =
             metrics::MetricsSource { scenario: scenario.name.clone(), seed: options.seed, faults: recorder.faults().clone() };
         let conducted =
             phases::run_phases(options, &folder, (&cluster, &gauges, alerts), recorder, epoch_ms.unwrap_or_default(), &progress);
@@ -167,7 +167,7 @@ fn run_watching(alerts: Option<&AlertWatch>, options: &Options, interrupt: &Inte
             error = fsync_probe::watch(folder.root(), &watched.recorder), if matches!(options.nodes, Nodes::Started(_)) => {
                 Err(error).context("probing the machine's disk")
             }
-            never = metrics::serve(listener, told) => match never {},
+            never = metrics::serve(listener, source) => match never {},
         };
         cluster.kill(limits::KILL_DEADLINE).await;
         cluster.release_disks();
@@ -260,12 +260,12 @@ mod tests {
         let healed = |ended, left: &[&str]| RunEnd::with_leftovers(ended, left.iter().map(|left| (*left).to_owned()).collect());
         assert!(matches!(healed(Ok(RunEnd::Interrupted), &[]), Ok(RunEnd::Interrupted)));
         assert!(healed(Err(anyhow!("no leader")), &[]).is_err());
-        for (ended, told) in [
+        for (ended, expected) in [
             (Ok(RunEnd::Interrupted), vec!["process 2"]),
             (Ok(RunEnd::Guard(String::new())), vec!["process 2"]),
             (Err(anyhow!("no leader")), vec!["no leader", "process 2"]),
         ] {
-            assert!(matches!(healed(ended, &["process 2"]), Ok(RunEnd::LeftBehind(left)) if left == told));
+            assert!(matches!(healed(ended, &["process 2"]), Ok(RunEnd::LeftBehind(left)) if left == expected));
         }
         let Ok(RunEnd::Complete(aftermath)) = healed(Ok(RunEnd::Complete(RunProblems::default())), &["the mount /a"]) else {
             panic!("it was complete")

@@ -14,6 +14,9 @@ use crate::run::recheck;
 use crate::run::{RunEnd, RunProblems};
 use crate::say;
 
+#[doc(hidden)]
+pub use crate::aliases::run_outcome::*;
+
 /// The result of a run.
 #[derive(Debug)]
 pub struct RunResult {
@@ -64,14 +67,14 @@ fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
 }
 
 fn check_complete_run(folder: &RunFolder, aftermath: &RunProblems) -> anyhow::Result<RunResult> {
-    let mut judgement = match recheck::recheck(folder).context("checking the run") {
+    let mut result = match recheck::recheck(folder).context("checking the run") {
         Ok(verdict) => from_verdict(folder, verdict),
         Err(error) if aftermath.left_behind.is_empty() => return Err(error),
         Err(error) => RunResult { folder: Some(folder.root().to_owned()), ..RunResult::of_failure(&error) },
     };
-    judgement.exit = with_residue(judgement.exit, &aftermath.left_behind);
-    judgement.reasons.extend(aftermath.left_behind.iter().cloned());
-    Ok(judgement)
+    result.exit = with_residue(result.exit, &aftermath.left_behind);
+    result.reasons.extend(aftermath.left_behind.iter().cloned());
+    Ok(result)
 }
 
 /// A violation outranks everything, and leftovers outrank everything else.
@@ -82,29 +85,21 @@ fn with_residue(exit: Exit, left_behind: &[String]) -> Exit {
 fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
     let findings = verdict.findings();
     let violated = findings.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.clone()).collect();
-    let unsure =
+    let inconclusive =
         findings.iter().flat_map(|finding| finding.inconclusive.iter().map(move |why| format!("{}: {why}", finding.id)));
-    let reasons = unsure.collect();
+    let reasons = inconclusive.collect();
     RunResult { exit: verdict.exit(), violated, reasons, folder: Some(folder.root().to_owned()), verdict: Some(verdict) }
 }
 
-/// Checks an earlier run and prints its summary.
-///
-/// # Errors
-/// The folder is not a run's, or its files cannot be read.
-pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
-    recheck_failing_on(FailOn::Any, run)
-}
-
-/// [`recheck_and_print`], with the exit code that `fail_on` selects.
+/// Checks an earlier run, prints its summary, and returns the exit code that `fail_on` selects.
 ///
 /// # Errors
 /// The folder is not a run's, or its files cannot be read.
 pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
     let folder = RunFolder::open(run)?;
-    let judgement = from_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
-    judgement.print();
-    Ok(judgement.exit)
+    let result = from_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
+    result.print();
+    Ok(result.exit)
 }
 
 impl RunResult {
@@ -216,9 +211,9 @@ mod tests {
         let run = RunFolder::create(&folder.path().join("run")).unwrap();
         assert!(check_run(&run, &RunEnd::Complete(RunProblems::default())).is_err());
         let left_behind = vec!["node 2 still runs".to_owned()];
-        let judgement = check_run(&run, &RunEnd::Complete(RunProblems { left_behind, ..RunProblems::default() })).unwrap();
-        assert_eq!(judgement.exit, Exit::Residue);
-        assert!(judgement.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", judgement.reasons);
+        let result = check_run(&run, &RunEnd::Complete(RunProblems { left_behind, ..RunProblems::default() })).unwrap();
+        assert_eq!(result.exit, Exit::Residue);
+        assert!(result.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", result.reasons);
     }
 
     #[test]

@@ -169,7 +169,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         live: cluster
             .live()
             .map(|live| LiveFacts { skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(), ..live }),
-        bounds: scenario.judge_bounds(),
+        bounds: scenario.checker_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
         requires_rest: scenario.traffic.uses_rest(),
         provoked: provoked(scenario),
@@ -259,7 +259,7 @@ impl Phases<'_> {
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
         self.market.client.failed_calls.reset();
-        let landed = |_| {
+        let on_effect = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
         let surroundings = faults::InjectionContext {
@@ -269,7 +269,7 @@ impl Phases<'_> {
             log: &log,
         };
         let injected =
-            faults::inject_until(load.wait_bulk_done(), surroundings, self.planned, &scenario.guards, faults_from, landed)
+            faults::inject_until(load.wait_bulk_done(), surroundings, self.planned, &scenario.guards, faults_from, on_effect)
                 .await;
         let injected = aftermath.note_unavailable_node(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);

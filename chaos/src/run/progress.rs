@@ -32,8 +32,8 @@ pub struct Progress {
 impl Progress {
     #[must_use]
     pub fn new(live: ProgressMode) -> Self {
-        let (faults_landed, is_on_screen) = (AtomicU32::new(0), AtomicBool::new(false));
-        Self { phase: Mutex::new("start"), faults_landed, live, is_on_screen }
+        let (effective_faults, is_on_screen) = (AtomicU32::new(0), AtomicBool::new(false));
+        Self { phase: Mutex::new("start"), faults_landed: effective_faults, live, is_on_screen }
     }
 
     #[must_use]

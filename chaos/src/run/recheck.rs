@@ -29,9 +29,9 @@ pub fn recheck(folder: &RunFolder) -> io::Result<Verdict> {
 }
 
 /// Turns a panic of the checker into a failure of the tool.
-fn panic_to_error<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+fn panic_to_error<T>(checking: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     // This is unwind safe: only the folder's files are shared, and the next check reads them again.
-    catch_unwind(AssertUnwindSafe(judging)).unwrap_or_else(|cause| {
+    catch_unwind(AssertUnwindSafe(checking)).unwrap_or_else(|cause| {
         let text = cause.downcast_ref::<String>().map(String::as_str).or_else(|| cause.downcast_ref::<&str>().copied());
         Err(io::Error::other(format!("the checker panicked: {}", text.unwrap_or("no message"))))
     })
@@ -42,9 +42,9 @@ struct Checked {
     evidence: Evidence,
     replay: Replay,
     writes: Vec<Acknowledged>,
-    of_lots: ShardResults,
+    shard_results: ShardResults,
     findings: Vec<Finding>,
-    judging_ms: CheckDurations,
+    durations: CheckDurations,
 }
 
 /// `lap` has been running since the reading began.
@@ -53,19 +53,19 @@ fn check((mut evidence, mut parts): (Evidence, Parts), scratch: &Scratch, events
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "run.json: serial_key is not 64 hexadecimal digits"))?;
     let reading = lap.ms();
     let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, scratch, events)?;
-    let sorted = parts.into_lots(&mut evidence)?;
+    let sorted = parts.into_shards(&mut evidence)?;
     let replaying = lap.ms();
-    let (mut of_lots, moments) = ShardResults::judge(&evidence, &sorted, &codes)?;
-    evidence.moments = moments;
+    let (mut shard_results, summaries) = ShardResults::check(&evidence, &sorted, &codes)?;
+    evidence.moments = summaries;
     if let Some(loss) = &evidence.loss {
         loss.count_as_served(&mut evidence.moments);
     }
-    let lots = lap.ms();
+    let shards_ms = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
     // Deleting gigabytes of scratch files takes as long as these checks.
-    let (findings, ()) = join(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
-    let judging_ms = CheckDurations { reading, replaying, lots, whole: lap.ms() };
-    Ok(Checked { evidence, replay, writes, of_lots, findings, judging_ms })
+    let (findings, ()) = join(|| check_all(&evidence, &replay, watched, &writes, &mut shard_results), || drop(sorted));
+    let durations = CheckDurations { reading, replaying, lots: shards_ms, whole: lap.ms() };
+    Ok(Checked { evidence, replay, writes, shard_results, findings, durations })
 }
 
 fn check_old_cluster(folder: &RunFolder, restore: &RestoreFacts) -> io::Result<OldCluster> {
@@ -79,18 +79,18 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let lap = Lap::start();
     let old = RestoreFacts::read(folder)?.map(|restore| check_old_cluster(folder, &restore)).transpose()?;
     let scratch = Scratch::create(folder.scratch())?;
-    let Checked { evidence, replay, writes, of_lots, mut findings, judging_ms } =
+    let Checked { evidence, replay, writes, shard_results, mut findings, durations } =
         check(Evidence::read(folder, &scratch)?, &scratch, &folder.events(), lap)?;
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
     let alerts = AlertHistory::read(folder)?;
     findings.extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
-    let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
+    let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
     verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);
-        finding.unsure(format!("nothing else was checked because a guard stopped the run: {guard}"));
+        finding.mark_inconclusive(format!("nothing else was checked because a guard stopped the run: {guard}"));
         verdict.rest_on(finding);
     }
     std::fs::write(folder.verdict(), serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?)?;

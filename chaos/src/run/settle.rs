@@ -214,9 +214,9 @@ mod tests {
     #[test]
     fn server_deadline_follows_the_deadline_on_the_wire() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
-        let mut deadline = |attempt_ms, told: &str| {
+        let mut deadline = |attempt_ms, on_wire: &str| {
             scenario.clients.attempt_deadline = Span::from_millis(attempt_ms);
-            scenario.clients.deadline_on_wire = Share::try_from(told.to_owned()).unwrap();
+            scenario.clients.deadline_on_wire = Share::try_from(on_wire.to_owned()).unwrap();
             server_deadline(&scenario.clients).as_secs()
         };
         assert_eq!([deadline(400, "0%"), deadline(90_000, "0%")], [5, 5], "it was told nothing");

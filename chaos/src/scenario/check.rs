@@ -190,13 +190,13 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     let has_tls = scenario.cluster.tls;
     let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(!(has_tls && changes_programs), "cluster.tls cannot be combined with an upgrade: feature level 0 has no roles");
     Ok(())
 }
 
 fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
         !(scenario.traffic.uses_rest() && changes_programs),
         "traffic.shares.through_rest cannot be combined with an upgrade: release 0.1.0 has no REST"
@@ -216,7 +216,7 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
         ensure!(!scenario.cluster.tls, "traffic.reconcile cannot be combined with cluster.tls");
     }
     let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(!changes_programs, "traffic.{key} cannot be combined with an upgrade, which starts at feature level 0");
     ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
@@ -252,8 +252,8 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
         check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
         check_span_range("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_FAULT_MAX)?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
-        let (name, group) = (one.kind.name(), one.kind.hurt().means());
-        let other = when.faults[..at].iter().find(|other| other.kind.hurt().means() == group);
+        let (name, group) = (one.kind.name(), one.kind.effect().means());
+        let other = when.faults[..at].iter().find(|other| other.kind.effect().means() == group);
         ensure!(
             other.is_none(),
             "faults.when.faults: {name} and {} overlap, and undoing one would undo the other",

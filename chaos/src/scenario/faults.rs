@@ -25,15 +25,15 @@ impl Faults {
     /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn need_network(&self) -> bool {
-        self.kinds().any(|kind| kind.hurt().means() == ExclusionGroup::Links)
+        self.kinds().any(|kind| kind.effect().means() == ExclusionGroup::Links)
     }
 
     /// Whether each node needs a disk that the tool created.
     #[must_use]
     pub fn need_disks(&self) -> bool {
-        let is_of_disks = |hurt| {
+        let is_of_disks = |effect| {
             matches!(
-                hurt,
+                effect,
                 FaultEffect::CutsPower
                     | FaultEffect::StallsDisks
                     | FaultEffect::SlowsDisks
@@ -42,26 +42,26 @@ impl Faults {
                     | FaultEffect::LowersDisks
             )
         };
-        self.kinds().any(|kind| is_of_disks(kind.hurt()))
+        self.kinds().any(|kind| is_of_disks(kind.effect()))
     }
 
     /// Whether a fault needs control groups.
     #[must_use]
     pub fn need_groups(&self) -> bool {
-        self.kinds().any(|kind| matches!(kind.hurt(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
+        self.kinds().any(|kind| matches!(kind.effect(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
     }
 
     /// Whether the tool must be able to set another process's descriptor limit.
     #[must_use]
     pub fn need_descriptors(&self) -> bool {
-        self.kinds().any(|kind| kind.hurt() == FaultEffect::LimitsDescriptors)
+        self.kinds().any(|kind| kind.effect() == FaultEffect::LimitsDescriptors)
     }
 
     /// Whether the node binary needs the `drill-controls` feature.
     #[must_use]
     pub fn need_controls(&self) -> bool {
         self.kinds().any(|kind| {
-            matches!(kind.hurt(), FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls)
+            matches!(kind.effect(), FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls)
         })
     }
 

@@ -7,7 +7,7 @@ use super::FaultEffect;
 /// Takes one row for each kind: its name in scenarios, its [`FaultEffect`], the role of its target, and
 /// the minimum cluster size.
 macro_rules! kinds {
-    ($( $(#[$doc:meta])* $kind:ident $name:literal $hurt:ident $role:literal $nodes_min:literal; )*) => {
+    ($( $(#[$doc:meta])* $kind:ident $name:literal $effect:ident $role:literal $nodes_min:literal; )*) => {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
         pub enum FaultKind {
             $( $(#[$doc])* #[serde(rename = $name)] $kind, )*
@@ -22,8 +22,8 @@ macro_rules! kinds {
             }
 
             #[must_use]
-            pub const fn hurt(self) -> FaultEffect {
-                match self { $( Self::$kind => FaultEffect::$hurt, )* }
+            pub(crate) const fn effect(self) -> FaultEffect {
+                match self { $( Self::$kind => FaultEffect::$effect, )* }
             }
 
             /// The role that the target must have for the fault to count. Empty means any role.
@@ -183,7 +183,7 @@ impl FaultKind {
     #[must_use]
     pub const fn ends(self) -> bool {
         matches!(
-            self.hurt(),
+            self.effect(),
             FaultEffect::Ends
                 | FaultEffect::CutsPower
                 | FaultEffect::FailsDisks
@@ -213,7 +213,7 @@ impl FaultKind {
             matches!(self, Self::Bridge | Self::MajoritiesRing | Self::SlowLeader | Self::LossyLinks | Self::CorruptLinks);
         !is_of_links
             && !matches!(
-                self.hurt(),
+                self.effect(),
                 FaultEffect::WrongsClocks
                     | FaultEffect::LimitsCpu
                     | FaultEffect::LowersDisks
@@ -236,7 +236,7 @@ impl FaultKind {
     /// Whether the two kinds can overlap, that is, whether undoing one leaves the other in place.
     #[must_use]
     pub fn can_be_beside(self, other: Self) -> bool {
-        let groups_differ = self.hurt().means() != other.hurt().means();
+        let groups_differ = self.effect().means() != other.effect().means();
         groups_differ && self.leaves_majority_alone() && other.leaves_majority_alone()
     }
 

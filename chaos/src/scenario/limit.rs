@@ -18,7 +18,7 @@ pub enum Limit {
 
 impl Limit {
     #[must_use]
-    pub const fn hurt(self) -> FaultEffect {
+    pub(crate) const fn effect(self) -> FaultEffect {
         match self {
             Self::Cpu(_) => FaultEffect::LimitsCpu,
             Self::Memory(_) => FaultEffect::LimitsMemory,

@@ -322,7 +322,7 @@ impl Scenario {
     }
 
     #[must_use]
-    pub fn judge_bounds(&self) -> Bounds {
+    pub(crate) fn checker_bounds(&self) -> Bounds {
         let bounds = &self.bounds;
         Bounds {
             first_success_ms: bounds.first_success.ms(),

@@ -26,7 +26,7 @@ fn soak_faults_every_thirty_seconds_and_spares_one_process() {
     let faults = crate::faults::plan::plan(&soak, 1).faults;
     assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
     assert!(faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into());
-    assert!(soak.judge_bounds().growth_share.is_some());
+    assert!(soak.checker_bounds().growth_share.is_some());
 }
 
 #[test]

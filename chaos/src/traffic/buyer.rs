@@ -245,7 +245,7 @@ impl BuyerSession<'_> {
         if !self.plan.believes_not_done {
             return self.market.until_known(wish).await;
         }
-        let outcome = self.market.until_told(wish).await?;
+        let outcome = self.market.until_answered(wish).await?;
         self.has_left = matches!(outcome, Some(Outcome::NotDone { .. }));
         Ok(outcome)
     }
@@ -274,8 +274,8 @@ mod tests {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = Buyer { believes_not_done: true, through_stream: false, ..plan::buyer(&scenario, 1, 1, 0) };
         let mut visit = BuyerSession { market: &market, plan: &plan, calls: 0, has_left: false };
-        let told = visit.write(Purpose::Traffic, plan.place(), None).await;
-        assert!(matches!(told, Ok(Some(Outcome::NotDone { .. }))), "{told:?}");
+        let outcome = visit.write(Purpose::Traffic, plan.place(), None).await;
+        assert!(matches!(outcome, Ok(Some(Outcome::NotDone { .. }))), "{outcome:?}");
         assert_eq!(visit.write(Purpose::Traffic, plan.place(), None).await, Ok(None));
         assert_eq!(visit.pay().await, Ok(None));
         let Recorded { invokes, provider, .. } = recorded.read(market).await;

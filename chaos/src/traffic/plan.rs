@@ -269,9 +269,9 @@ mod tests {
         let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, 0)).collect();
         let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);
         for gateway in GATEWAYS {
-            let told = |charge: &Charge| charge.way == Transport::Webhook(gateway);
-            assert!(any(&|buyer| buyer.payments.iter().any(|charge| told(charge) && charge.forgery.is_some())));
-            assert!(any(&|buyer| buyer.payments.iter().any(|charge| told(charge) && charge.concurrent)));
+            let is_by_webhook = |charge: &Charge| charge.way == Transport::Webhook(gateway);
+            assert!(any(&|buyer| buyer.payments.iter().any(|charge| is_by_webhook(charge) && charge.forgery.is_some())));
+            assert!(any(&|buyer| buyer.payments.iter().any(|charge| is_by_webhook(charge) && charge.concurrent)));
         }
     }
 }

@@ -53,9 +53,9 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_told(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
-        let is_told = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
-        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_told).await
+    pub(crate) async fn until_answered(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
+        let is_answered = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
+        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_answered).await
     }
 
     /// Like [`Self::until_known`], but it never gives up.
@@ -280,9 +280,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn not_done_is_final_for_until_told() {
+    async fn not_done_is_final_for_until_answered() {
         let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
-        assert!(matches!(market.until_told(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        assert!(matches!(market.until_answered(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert!(market.left_unknown.lock().is_empty());
         assert_eq!(recorded.read(market).await.invokes.len(), 1);
     }
@@ -294,7 +294,7 @@ mod tests {
         let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
         let (market, _history) = test_workload(&ports, |clients| clients.attempt_deadline = attempt);
-        assert!(matches!(market.until_told(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        assert!(matches!(market.until_answered(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert_eq!(market.left_unknown.lock().len(), 1);
     }
 

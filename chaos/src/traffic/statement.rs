@@ -19,7 +19,7 @@ struct Row {
     charged_ns: u64,
     amount_idr: i64,
     returned_idr: i64,
-    /// Of the latest reversal.
+    /// The kind of the latest reversal.
     kind: Option<ReversalKind>,
 }
 

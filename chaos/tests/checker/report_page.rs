@@ -103,7 +103,7 @@ fn plots_share_one_time_range_and_have_both_resolutions() {
     for detail in ["<g class=\"coarse\" data-slice-ms=\"200\">", "<g class=\"fine\" data-slice-ms=\"50\">"] {
         assert_eq!(page.matches(detail).count(), 5, "{detail}");
     }
-    assert_eq!(page.matches("class=\"hurt\"").count(), 2, "two kills");
+    assert_eq!(page.matches("class=\"effective\"").count(), 2, "two kills");
 }
 
 #[test]

@@ -88,10 +88,10 @@ fn text(bytes: usize) -> Vec<u8> {
     (0_u32..).flat_map(u32::to_be_bytes).take(bytes).collect()
 }
 
-async fn send_over_bad_links(passage: LinkState, hit: LinkEffect) {
+async fn send_over_bad_links(link_state: LinkState, hit: LinkEffect) {
     let (_run, network) = make(BackEnd::Switch);
     let (mut dialled, mut accepted) = tcp(&network).await;
-    network.set([(1, 2), (2, 1)], passage).unwrap();
+    network.set([(1, 2), (2, 1)], link_state).unwrap();
     let sent = text(256 << 10);
     let (to_send, mut arrived) = (sent.clone(), vec![0; sent.len()]);
     let sending = async move {

@@ -209,8 +209,8 @@ fn short_drill_holds_and_recheck_agrees() {
     let facts = RunFacts::read(&RunFolder::open(run).unwrap()).unwrap();
     assert!(facts.versions["stampede"].starts_with("version "), "{:?}", facts.versions);
     assert!(printed.contains(&format!("build   stampede {}", facts.versions["stampede"])), "{printed}");
-    let judged = format!("checked {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
-    assert!(printed.contains(&judged), "{printed}");
+    let summary = format!("checked {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
+    assert!(printed.contains(&summary), "{printed}");
     let exit = facts.exit.and_then(Exit::of).unwrap();
     assert_eq!(printed.lines().last(), Some(format!("exit    {} ({})", exit as u8, exit.meaning()).as_str()));
     let pids = drill.node_pids();
@@ -249,9 +249,9 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     let verdict = drill.verdict();
     let v19 = verdict["invariants"].as_array().unwrap().iter().find(|invariant| invariant["id"] == "V19").unwrap();
     assert!(v19["checked"].as_u64().unwrap() > 10, "{v19}");
-    let told = std::fs::read_to_string(drill.run.join(format!("nodes/node-{}/stderr.log", new[0].node))).unwrap();
+    let stderr = std::fs::read_to_string(drill.run.join(format!("nodes/node-{}/stderr.log", new[0].node))).unwrap();
     let way_back = format!("stampede member replace {} --with", new[0].node);
-    assert!(told.contains(&way_back), "started as before, it says how it comes back: {told}");
+    assert!(stderr.contains(&way_back), "started as before, it says how it comes back: {stderr}");
 }
 
 #[test]

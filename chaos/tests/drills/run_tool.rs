@@ -92,7 +92,7 @@ fn unsupported_fault_is_rejected_before_the_run() {
         tool(&["run", scenario, "--seed", "1", "--out", out.to_str().unwrap(), "--cluster", file.to_str().unwrap()])
     };
     let silent = example.replace("pause = [", "# pause = [").replace("resume = [", "# resume = [");
-    for (file, scenario, code, told) in [
+    for (file, scenario, code, expected) in [
         (silent.as_str(), "pause-leader", 2, "this cluster file has no command for pause and resume"),
         (example, "power-cut", 2, "is supported only on nodes that the tool starts itself"),
         (&example.replace("pause = [", "paws = ["), "pause-leader", 64, "paws"),
@@ -100,7 +100,7 @@ fn unsupported_fault_is_rejected_before_the_run() {
         let output = run(file, scenario);
         let said = text(&output.stdout) + &text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{said}");
-        assert!(said.contains(told) && !out.exists(), "{said}");
+        assert!(said.contains(expected) && !out.exists(), "{said}");
     }
 }
 

@@ -43,12 +43,13 @@ impl<'a> Case<'a> {
         reach: &'a CommitProgress,
         log_is_short: bool,
         codes: &'a SerialCodes,
-        lot: &'a Shard,
+        shard: &'a Shard,
     ) -> Self {
-        let (groups, sightings) = (groups(&lot.ops), Vec::new());
-        let revocable = revocations(&lot.ops).into_iter().map(|(order, _)| order).collect();
-        let (mistakes, nothing) = (Mistakes::of(lot), ScanRecords::default());
-        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, mistakes, revocable, sightings, nothing };
+        let (groups, sightings) = (groups(&shard.ops), Vec::new());
+        let revocable = revocations(&shard.ops).into_iter().map(|(order, _)| order).collect();
+        let (mistakes, nothing) = (Mistakes::of(shard), ScanRecords::default());
+        let mut case =
+            Self { evidence, reach, log_is_short, codes, lot: shard, groups, mistakes, revocable, sightings, nothing };
         case.sightings = sightings::sightings(&case);
         case
     }

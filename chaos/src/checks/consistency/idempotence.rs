@@ -79,7 +79,7 @@ pub fn same_id_same_response(case: &Case) -> Finding {
 pub fn writes_were_sent(evidence: &Evidence) -> Finding {
     let mut finding = same_id_finding();
     if !evidence.moments.iter().any(CallSummary::is_write) {
-        finding.unsure("there was nothing to check: no write was sent");
+        finding.mark_inconclusive("there was nothing to check: no write was sent");
     }
     finding
 }
@@ -150,7 +150,7 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
             }
         }
     }
-    finding.unsure_if_empty("no payment notification was accepted")
+    finding.inconclusive_if_empty("no payment notification was accepted")
 }
 
 #[cfg(test)]

@@ -41,17 +41,17 @@ pub fn linearizable(case: &Case) -> Finding {
 pub fn reads_match_model(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     if let Some(hole) = &evidence.log.hole {
-        finding.unsure(hole.clone());
+        finding.mark_inconclusive(hole.clone());
     }
     finding.checked += replay.reads_checked;
-    if replay.reads_checked == 0 && evidence.moments.iter().any(|moment| !moment.is_write()) {
-        finding.unsure("reads were sent, but none of them could be checked");
+    if replay.reads_checked == 0 && evidence.moments.iter().any(|summary| !summary.is_write()) {
+        finding.mark_inconclusive("reads were sent, but none of them could be checked");
     }
     for (op, index, fault) in &replay.read_faults {
         finding.violated(&[*op], Some(*index), || fault.clone());
     }
     finding.doubt(replay.reads_beyond, "reads have an index beyond the exported log");
-    finding.unsure_if_empty("no call got a response")
+    finding.inconclusive_if_empty("no call got a response")
 }
 
 /// The log position in a response, and whether the response claims to be the first execution.

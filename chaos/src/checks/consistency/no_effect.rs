@@ -23,12 +23,12 @@ pub fn refused_had_no_effect(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::NoEffect);
     let evidence = case.evidence;
     if let Some(hole) = &evidence.log.hole {
-        finding.unsure(hole.clone());
+        finding.mark_inconclusive(hole.clone());
     }
     commands_have_a_cause(case, &mut finding);
     refusals_come_from_the_ledger(case, &mut finding);
     finding.checked += case.lot.ops.iter().filter(|op| denied(op).is_some()).count() as u64;
-    finding.unsure_if_empty("the log holds no effect and no call was refused")
+    finding.inconclusive_if_empty("the log holds no effect and no call was refused")
 }
 
 /// Every client command in the log was sent by a client, and some call accounts for its effect.

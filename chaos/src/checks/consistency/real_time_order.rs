@@ -36,21 +36,21 @@ pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
 }
 
 /// The calls whose response names an index, sorted once by send time and once by response time.
-fn sorted_by_time(moments: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSummary>) {
-    let names_one = |moment: &&CallSummary| {
-        matches!(moment.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
+fn sorted_by_time(summaries: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSummary>) {
+    let names_one = |summary: &&CallSummary| {
+        matches!(summary.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
     };
-    let mut calls: Vec<&CallSummary> = moments.iter().filter(names_one).collect();
+    let mut calls: Vec<&CallSummary> = summaries.iter().filter(names_one).collect();
     let mut answers = calls.clone();
     // Both lists are nearly sorted already, so a stable sort is fast.
-    calls.sort_by_key(|moment| (moment.invoked_ns, moment.op));
-    answers.sort_by_key(|moment| (moment.known_ns, moment.op));
+    calls.sort_by_key(|summary| (summary.invoked_ns, summary.op));
+    answers.sort_by_key(|summary| (summary.known_ns, summary.op));
     (calls, answers)
 }
 
 /// Whether the call is a linearizable read.
-fn is_linearizable_read(moment: &CallSummary) -> bool {
-    moment.known == Known::Read && matches!(moment.asked, RequestKind::Read | RequestKind::RefundsDue)
+fn is_linearizable_read(summary: &CallSummary) -> bool {
+    summary.known == Known::Read && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
 }
 
 fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Finding) {
@@ -111,8 +111,8 @@ mod tests {
     /// at index 10 which completed at time 20.
     fn behind(second: Op) -> ([u64; 2], [u64; 2]) {
         let ops = [write(1, [10, 20], FIRST_WRITE), second];
-        let moments = ops.iter().map(CallSummary::of).collect();
-        let [of_sessions, of_run] = check_real_time_order(&Evidence { moments, ..Evidence::default() });
+        let summaries = ops.iter().map(CallSummary::of).collect();
+        let [of_sessions, of_run] = check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
         ([of_sessions.checked, of_sessions.violations], [of_run.checked, of_run.violations])
     }
 
@@ -157,8 +157,8 @@ mod tests {
     #[test]
     fn floor_is_the_highest_index_not_the_latest() {
         let of_run = |ops: &[Op]| {
-            let moments = ops.iter().map(CallSummary::of).collect();
-            let [of_sessions, of_run] = check_real_time_order(&Evidence { moments, ..Evidence::default() });
+            let summaries = ops.iter().map(CallSummary::of).collect();
+            let [of_sessions, of_run] = check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
             (of_sessions.violations, of_run.violations)
         };
         // The third call is sent after the first (index 12) and the second (index 10) completed.

@@ -44,7 +44,7 @@ pub fn transitions_are_valid(case: &Case) -> Finding {
             });
         }
     }
-    finding.unsure_if_empty("no order was ever seen")
+    finding.inconclusive_if_empty("no order was ever seen")
 }
 
 /// Whether `to` is reachable from `from` in any number of transitions.
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
     use crate::checks::Evidence;
     use crate::checks::fixtures::{
-        ORDER, OTHER_ORDER, at, call, order, pay, payment, place, read, refund, refused, run_check, shard, written,
+        ORDER, OTHER_ORDER, at, call, order, pay, payment, place, read, refund, refused, run_check, shard_with, written,
     };
     use crate::history::RefundReason;
     use crate::history::{Consistency, OrderSeen};
@@ -251,7 +251,7 @@ mod tests {
             (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
         ];
         for (ops, checked, broken) in rows {
-            let finding = run_check(&Evidence::default(), &shard(ops.clone()), transitions_are_valid);
+            let finding = run_check(&Evidence::default(), &shard_with(ops.clone()), transitions_are_valid);
             let named: Vec<u64> = finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
             assert_eq!((finding.checked, named.as_slice()), (checked, broken), "{ops:?}");
         }
@@ -276,13 +276,13 @@ mod tests {
             ((verify(), read(issued)), Issued),
             ((verify(), read(voided)), Voided),
         ] {
-            let told = call(2, [2, 2], request, outcome);
+            let answered = call(2, [2, 2], request, outcome);
             let broken = |other| {
-                let ops = vec![seen(1, ORDER, 4, other), told.clone()];
-                run_check(&Evidence::default(), &shard(ops), transitions_are_valid).violations > 0
+                let ops = vec![seen(1, ORDER, 4, other), answered.clone()];
+                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations > 0
             };
             let other = if state == Cancelled { Issued } else { Cancelled };
-            assert_eq!((broken(state), broken(other)), (false, true), "{told:?}");
+            assert_eq!((broken(state), broken(other)), (false, true), "{answered:?}");
         }
     }
 
@@ -291,14 +291,14 @@ mod tests {
         let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
         let paid_back = PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
         let request = Request::GetPayment { payment: paid_back.payment.clone(), consistency: Consistency::Linearizable };
-        let told = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
+        let answered = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
         use OrderState::{AwaitingPayment, Issued, Voided};
         for (index, state, violations) in
             [(4, AwaitingPayment, 0), (5, AwaitingPayment, 1), (6, Issued, 0), (7, Issued, 1), (7, Voided, 0)]
         {
-            let ops = vec![told.clone(), seen(2, ORDER, index, state)];
+            let ops = vec![answered.clone(), seen(2, ORDER, index, state)];
             assert_eq!(
-                run_check(&Evidence::default(), &shard(ops), transitions_are_valid).violations,
+                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations,
                 violations,
                 "{state:?} at {index}"
             );
@@ -309,9 +309,9 @@ mod tests {
     fn list_shows_orders_as_of_its_index() {
         let listed = |index, state| Listed { op: index, index: Some(index), shown: Page::Order(order(state)) };
         let broken = |listed: Vec<Listed>| {
-            let mut lot = shard(Vec::new());
-            lot.listed = listed;
-            run_check(&Evidence::default(), &lot, transitions_are_valid).violations
+            let mut shard = shard_with(Vec::new());
+            shard.listed = listed;
+            run_check(&Evidence::default(), &shard, transitions_are_valid).violations
         };
         use OrderState::{AwaitingPayment, Issued};
         assert_eq!(broken(vec![listed(3, AwaitingPayment), listed(5, Issued)]), 0);

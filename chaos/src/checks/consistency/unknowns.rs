@@ -44,7 +44,7 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::UnknownsResolve);
     let evidence = case.evidence;
     let Some(heal_ns) = evidence.phase_start(Phase::Heal) else {
-        finding.unsure("the history does not record the heal");
+        finding.mark_inconclusive("the history does not record the heal");
         return finding;
     };
     let bound_ns = evidence.facts.bounds.known_within_ms.saturating_mul(MS);
@@ -93,10 +93,10 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
                 );
                 finding.missed(&[op.id()], why);
             }
-            None if asked.len() > 1 => {
-                finding.unsure(format!("the outcome of op {} stayed unknown: no retry or lookup resolved it", op.id()))
-            }
-            None => finding.unsure(format!("the outcome of op {} stayed unknown: it was never retried or looked up", op.id())),
+            None if asked.len() > 1 => finding
+                .mark_inconclusive(format!("the outcome of op {} stayed unknown: no retry or lookup resolved it", op.id())),
+            None => finding
+                .mark_inconclusive(format!("the outcome of op {} stayed unknown: it was never retried or looked up", op.id())),
         }
     }
     absence_is_final(case, &by_subject, &mut finding);

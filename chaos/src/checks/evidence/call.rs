@@ -5,13 +5,13 @@ use smallvec::SmallVec;
 use crate::history::coded::{Coded, Decoded, coded_struct};
 use crate::history::{Invoke, Outcome};
 
-/// One call and what came of it.
+/// A call and its responses.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Op {
-    /// Among all calls of the run, in the order in which they were made.
+    /// The call's position among all calls of the run, in the order in which they were made.
     pub nth: u32,
     pub invoke: Invoke,
-    /// Nearly always one.
+    /// Nearly always one response. A late response can follow a timeout.
     pub answers: SmallVec<[Answered; 1]>,
 }
 
@@ -19,7 +19,7 @@ pub struct Op {
 pub struct Answered {
     pub at_ns: u64,
     pub outcome: Outcome,
-    /// To a call that the tool had given up.
+    /// It arrived after the tool had abandoned the call.
     pub is_late: bool,
 }
 
@@ -29,7 +29,7 @@ coded_struct! {
 }
 
 impl Op {
-    /// The first answer that says what happened, late ones included. `None`: unknown.
+    /// The first definite response, late ones included. `None` if the outcome is unknown.
     #[must_use]
     pub fn known(&self) -> Option<&Answered> {
         self.answers.iter().find(|answer| !matches!(answer.outcome, Outcome::Unknown { .. }))
@@ -48,7 +48,7 @@ impl Op {
         self.invoke.op.0
     }
 
-    /// When the tool gave the call up or had its answer.
+    /// The time at which the call returned or was abandoned.
     #[must_use]
     pub fn ended_ns(&self) -> u64 {
         self.answers.first().map_or(u64::MAX, |answer| answer.at_ns)

@@ -4,23 +4,23 @@
 use super::call::{Answered, Op};
 use crate::history::{Outcome, PaymentOutcome, Purpose, Request};
 
-/// How a node says that too much waits.
+/// The error reason of a call that was shed.
 const OVERLOADED: &str = "OVERLOADED";
-/// How a node says that it let a call in and had no time for it.
+/// The error reason of a call that was admitted, but not served in time.
 const NOT_IN_TIME: &str = "NOT_IN_TIME";
-/// How a node says that too few disks have room for new orders.
+/// The error reason of a new order that is rejected because too few disks have space.
 pub const DISK_LOW: &str = "DISK_LOW";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CallSummary {
     pub invoked_ns: u64,
-    /// When the schedule wanted it sent.
+    /// The time at which it was scheduled to be sent.
     pub intended_ns: u64,
-    /// When the tool gave it up or had its answer; `u64::MAX`: never.
+    /// The time at which it returned or was abandoned, or `u64::MAX` if neither happened.
     pub ended_ns: u64,
-    /// When the first answer came that says what happened; of use if `known` says that there was one.
+    /// The time of the first definite response. Meaningless if `known` is [`Known::Nothing`].
     pub known_ns: u64,
-    /// The log index that this answer names, if it names one.
+    /// The log index in that response, or 0.
     pub index: u64,
     pub op: u32,
     pub session: u32,
@@ -38,42 +38,42 @@ pub enum RequestKind {
     NewOrder,
     Payment,
     OtherWrite,
-    /// Of what is so now.
+    /// A linearizable read.
     Read,
     /// Like `Read`, for the list of refunds due.
     RefundsDue,
-    /// Of what was so once.
+    /// A stale read, or a later page of a list.
     WeakRead,
 }
 
-/// The first answer.
+/// The kind of a call's first response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OutcomeKind {
-    /// None, or none that says what happened.
+    /// No response, or one that leaves the outcome unknown.
     Unknown,
     NotDone,
     Refused,
-    /// Refused from a place in the log.
+    /// Refused at a log position.
     RefusedThere,
     Written,
     Read,
 }
 
-/// The first answer that says what happened.
+/// The kind of a call's first definite response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Known {
     Nothing,
     NotDone,
-    /// Not done, because too much waits.
+    /// Not done, because the node was overloaded.
     Shed,
     /// Admitted, but had no effect.
     NotInTime,
-    /// Not done, because disks have no room.
+    /// Not done, because the disks are low on space.
     DiskLow,
-    /// It names no place in the log.
+    /// The response names no log position.
     Placeless,
     Executed,
-    /// Executed: a payment that was the first to issue its order.
+    /// Executed, and it is the payment that issued its order.
     Issued,
     Replayed,
     RefusedThere,
@@ -108,7 +108,7 @@ impl CallSummary {
         matches!(self.asked, RequestKind::NewOrder | RequestKind::Payment | RequestKind::OtherWrite)
     }
 
-    /// It was answered with success.
+    /// Whether it is a write that succeeded.
     #[must_use]
     pub const fn is_written(&self) -> bool {
         matches!(self.known, Known::Executed | Known::Issued | Known::Replayed)
@@ -142,7 +142,7 @@ impl OutcomeKind {
 }
 
 impl Known {
-    /// With the index that the answer names.
+    /// Also returns the log index in the response, or 0.
     fn of(outcome: &Outcome) -> (Self, u64) {
         match outcome {
             Outcome::Written(written) => {
@@ -166,13 +166,13 @@ impl Known {
     }
 }
 
-/// Executed, or refused, there.
+/// Whether the write was executed or refused at a log position.
 #[must_use]
 pub(super) const fn is_acknowledged(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Written(_) | Outcome::Refused { place: Some(_), .. })
 }
 
-/// The log index that an answer shows to be committed.
+/// The log index that a response shows to be committed.
 #[must_use]
 pub(super) const fn shown_index(outcome: &Outcome) -> Option<u64> {
     match outcome {

@@ -20,43 +20,43 @@ use crate::history::{
 use crate::limits;
 use crate::util::hash::Map;
 
-/// Ops are numbered from 1 without a gap, but for those that a torn history lacks.
+/// The largest accepted gap in op numbers. They are consecutive from 1 unless the history is torn.
 const NUMBERS_LOST_MAX: usize = 1 << 20;
-/// Records that are read ahead at once.
+/// Records per prefetched batch.
 const RECORDS_AT_ONCE: usize = 1_024;
-/// Of no call.
+/// Marks an op number that has no call.
 const NO_CALL: u32 = u32::MAX;
 
 pub(super) struct Calls<'a> {
     evidence: &'a mut Evidence,
-    links: &'a ShardKeys,
-    lots: &'a mut Sorter<Piece>,
+    keys: &'a ShardKeys,
+    sorter: &'a mut Sorter<Piece>,
     reads: &'a mut IndexBuckets,
-    /// Calls whose answer is still to come, or said *unknown*.
+    /// Calls that have no definite response yet.
     open: Map<u32, Op>,
-    /// By op, notices that were sent and are not noted as answered.
+    /// Notifications that were sent and have no recorded response yet, by op.
     notices: Map<u64, ProviderEvent>,
-    /// By the number of an op, which call it is.
+    /// Each call's position in the history, by op number.
     nth_of: Vec<u32>,
-    /// By call, its lot.
+    /// Each call's shard, by its position in the history.
     shard_of: Vec<u16>,
-    /// Issues that were answered in batches: batch, call, stamps.
+    /// The batch, call and quantity of each issue in a batch response.
     batched: Vec<(u64, u32, u32)>,
 }
 
 impl<'a> Calls<'a> {
     pub(super) fn new(
         evidence: &'a mut Evidence,
-        links: &'a ShardKeys,
-        lots: &'a mut Sorter<Piece>,
+        keys: &'a ShardKeys,
+        sorter: &'a mut Sorter<Piece>,
         reads: &'a mut IndexBuckets,
     ) -> Self {
-        let (open, notices, nth_of, lot_of, batched) = Default::default();
-        Self { evidence, links, lots, reads, open, notices, nth_of, shard_of: lot_of, batched }
+        let (open, notices, nth_of, shard_of, batched) = Default::default();
+        Self { evidence, keys, sorter, reads, open, notices, nth_of, shard_of, batched }
     }
 
-    /// What is wrong with the history is a gap of the evidence. Reading ends at the first record
-    /// after `until_ns`.
+    /// Reads up to the first record after `until_ns`. Defects of the history are recorded as gaps
+    /// in the evidence.
     pub(super) fn read(mut self, path: &Path, until_ns: u64) {
         let reader = match HistoryReader::open(path) {
             Ok(reader) => reader.take_while(move |record| !record.as_ref().is_ok_and(|record| at_ns(record) > until_ns)),
@@ -64,7 +64,7 @@ impl<'a> Calls<'a> {
         };
         std::thread::scope(|scope| {
             for records in ahead(scope, RECORDS_AT_ONCE, reader, |_| 1) {
-                self.links.announce(records.iter().flatten().filter_map(charged));
+                self.keys.announce(records.iter().flatten().filter_map(charged));
                 for record in records {
                     match record {
                         Ok(record) => self.take(record),
@@ -97,10 +97,10 @@ impl<'a> Calls<'a> {
         }
     }
 
-    /// That a notice was sent, the note of its answer says as well: only one of the two goes to the
-    /// lots.
+    /// The record of a notification's response implies that it was sent, so only one of the two
+    /// records goes into the shards.
     fn take_booking(&mut self, event: ProviderEvent) {
-        let for_the_lots = match event.step {
+        let to_sort = match event.step {
             ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
             ProviderStep::NoticeAnswered { op, .. } => {
                 if let Some(other) =
@@ -112,13 +112,13 @@ impl<'a> Calls<'a> {
             }
             _ => Some(event),
         };
-        if let Some(event) = for_the_lots {
+        if let Some(event) = to_sort {
             self.book(event);
         }
     }
 
     fn book(&mut self, event: ProviderEvent) {
-        self.lots.put(self.links.of_event(&event), &Piece::Provider(event));
+        self.sorter.put(self.keys.of_event(&event), &Piece::Provider(event));
     }
 
     fn open(&mut self, invoke: Invoke) {
@@ -145,7 +145,7 @@ impl<'a> Calls<'a> {
         self.open.insert(nth, Op { nth, invoke, answers: SmallVec::new() });
     }
 
-    /// Where in `nth_of` an op stands; `None` if this cannot be one's number.
+    /// The index of an op in `nth_of`, or `None` if the number is implausible.
     fn number(&mut self, id: u64) -> Option<usize> {
         let at = usize::try_from(u32::try_from(id).ok()?).ok()?;
         if at >= self.nth_of.len() + NUMBERS_LOST_MAX {
@@ -172,14 +172,14 @@ impl<'a> Calls<'a> {
         self.evidence.show(&answer);
         let Some(op) = self.open.get_mut(&nth) else {
             self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));
-            return self.lots.put(self.shard_of[nth as usize].into(), &Piece::Late(nth, answer));
+            return self.sorter.put(self.shard_of[nth as usize].into(), &Piece::Late(nth, answer));
         };
-        // One return, and one late answer; either may be written first.
+        // A call has at most one return and one late response, in either order.
         if op.answers.iter().any(|before| before.is_late == is_late) {
             self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));
         }
         op.answers.push(answer);
-        // Behind an unknown a late answer may follow.
+        // A late response may still follow an unknown outcome.
         if op.known().is_some() && op.answers.iter().any(|answer| !answer.is_late) {
             let op = self.open.remove(&nth).expect("found above");
             self.close(op);
@@ -187,8 +187,8 @@ impl<'a> Calls<'a> {
     }
 
     fn close(&mut self, op: Op) {
-        let lot = self.links.of_call(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
-        self.shard_of[op.nth as usize] = u16::try_from(lot).expect("the number of shards is bounded");
+        let shard = self.keys.of_call(&op.invoke.request).or_else(|| self.shard_of_answer(&op)).unwrap_or(0);
+        self.shard_of[op.nth as usize] = u16::try_from(shard).expect("the number of shards is bounded");
         if op.invoke.purpose == Purpose::FreshWrite
             && let Some(answer) = op.known().filter(|answer| is_acknowledged(&answer.outcome))
         {
@@ -199,7 +199,7 @@ impl<'a> Calls<'a> {
             match &answer.outcome {
                 Outcome::Read(read) => {
                     self.reads.put(&op, read);
-                    self.take_page_apart(op.id(), read);
+                    self.split_page(op.id(), read);
                 }
                 Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(serials), .. }, .. })
                     if op.invoke.batch != 0 =>
@@ -209,39 +209,39 @@ impl<'a> Calls<'a> {
                 _ => {}
             }
         }
-        self.lots.put(lot, &Piece::Call(op));
+        self.sorter.put(shard, &Piece::Call(op));
     }
 
-    /// Of a code that was asked about, with the order that holds it.
-    fn lot_of_answer(&self, op: &Op) -> Option<usize> {
+    /// The shard of a `VerifySerial` call: that of the order which holds the serial.
+    fn shard_of_answer(&self, op: &Op) -> Option<usize> {
         let Outcome::Read(read) = &op.known()?.outcome else { return None };
         match read.answer {
             ReadAnswer::SerialIssued { order, .. }
             | ReadAnswer::SerialStamped { order, .. }
-            | ReadAnswer::SerialVoided { order, .. } => Some(self.links.of_order(order)),
+            | ReadAnswer::SerialVoided { order, .. } => Some(self.keys.of_order(order)),
             _ => None,
         }
     }
 
-    /// What a list shows of many orders goes to the lot of each.
-    fn take_page_apart(&mut self, op: u64, read: &Read) {
+    /// Sends each record on a page of a list to the shard of its order.
+    fn split_page(&mut self, op: u64, read: &Read) {
         let piece = |shown| Piece::Listed(Listed { op, index: read.read_index, shown });
         match &read.answer {
             ReadAnswer::Orders { orders, .. } => {
                 for order in orders {
-                    self.lots.put(self.links.of_order(order.order), &piece(Page::Order(order.clone())));
+                    self.sorter.put(self.keys.of_order(order.order), &piece(Page::Order(order.clone())));
                 }
             }
             ReadAnswer::Payments { payments, .. } => {
                 for payment in payments {
-                    let lot = self.links.of_payment(&payment.payment, Some(payment.order));
-                    self.lots.put(lot, &piece(Page::Payment(payment.clone())));
+                    let shard = self.keys.of_payment(&payment.payment, Some(payment.order));
+                    self.sorter.put(shard, &piece(Page::Payment(payment.clone())));
                 }
             }
             ReadAnswer::RefundsDue { refunds, .. } => {
                 for refund in refunds {
-                    let lot = self.links.of_payment(&refund.payment, Some(refund.order));
-                    self.lots.put(lot, &piece(Page::Refund(refund.clone())));
+                    let shard = self.keys.of_payment(&refund.payment, Some(refund.order));
+                    self.sorter.put(shard, &piece(Page::Refund(refund.clone())));
                 }
             }
             _ => {}
@@ -271,8 +271,8 @@ impl<'a> Calls<'a> {
     }
 }
 
-/// Calls of batches whose answers have no room left for their codes: the codes of a batch's
-/// commands are printed in their order, all of an issue or none.
+/// Returns the batched calls whose codes did not fit in the response. A response lists codes in the
+/// order of its commands, and has either all codes of an issue or none.
 fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set<u32> {
     batched.sort_unstable();
     let mut beyond = crate::util::hash::Set::default();
@@ -291,7 +291,7 @@ fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set
 }
 
 impl Evidence {
-    /// What an answer shows to be committed.
+    /// Records the log index that a response shows to be committed.
     fn show(&mut self, answer: &Answered) {
         if let Some(index) = shown_index(&answer.outcome) {
             let earliest = self.shown.entry(index).or_insert(answer.at_ns);

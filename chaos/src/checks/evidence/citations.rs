@@ -10,14 +10,14 @@ use crate::checks::Finding;
 use crate::history::{HistoryReader, Outcome, Place, Record, RunFolder};
 use crate::model::{Entry, Log};
 
-/// Calls that are read; a page of more is read by nobody. As many entries.
+/// The most calls, and the most log entries, that the report shows.
 const READ_MAX: usize = 500;
 
 #[derive(Debug, Default)]
 pub struct Citations {
-    /// By their ids.
+    /// The cited calls, by id.
     pub ops: BTreeMap<u64, Op>,
-    /// By their indexes: those of findings, and those in which the calls stand.
+    /// The cited entries and those that contain the cited calls, by log index.
     pub entries: BTreeMap<u64, Entry>,
 }
 
@@ -37,7 +37,7 @@ impl Citations {
 fn read_ops(folder: &RunFolder, wanted: &BTreeSet<u64>) -> io::Result<BTreeMap<u64, Op>> {
     let mut ops: BTreeMap<u64, Op> = BTreeMap::new();
     let history = HistoryReader::open(&folder.history()).map_err(io::Error::other)?;
-    // Behind a damaged record nothing is read, here as before.
+    // Stop at a corrupt record, as the first pass did.
     for record in history.map_while(Result::ok) {
         let (answer, is_late) = match record {
             Record::Invoke(invoke) if wanted.contains(&invoke.op.0) => {
@@ -55,7 +55,7 @@ fn read_ops(folder: &RunFolder, wanted: &BTreeSet<u64>) -> io::Result<BTreeMap<u
     Ok(ops)
 }
 
-/// Where a call stands, as its answers say.
+/// The log positions in a call's responses.
 pub fn places(op: &Op) -> impl Iterator<Item = Place> {
     let place = |outcome: &Outcome| match outcome {
         Outcome::Written(written) => Some(written.receipt.place),

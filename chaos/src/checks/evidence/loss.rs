@@ -46,7 +46,7 @@ pub struct Loss {
     pub new_issues: u64,
     /// The term of the entry at `kept_through`.
     kept_term: u64,
-    /// What each lost response was, by op.
+    /// The kind of each lost response, by op.
     responses: Map<u64, OutcomeKind>,
     /// Refunds that became due after `kept_through`, and that the clerk was shown.
     refunds: Set<PaymentName>,

@@ -47,13 +47,13 @@ use reads::IndexBuckets;
 pub struct Evidence {
     pub facts: RunFacts,
     pub calls: usize,
-    /// Calls that place an order, and that record a payment.
+    /// The numbers of calls that place an order and that record a payment.
     pub placings: usize,
     pub payments: usize,
-    /// When the first write that was made to show that the cluster takes writes again was
-    /// acknowledged.
+    /// The time of the first acknowledgement of a fresh write, which shows that the healed cluster
+    /// accepts writes again.
     pub fresh_write_ns: Option<u64>,
-    /// Of each call, in their order. (Empty until the lots are read.)
+    /// A summary of each call, in history order. Empty until the shards have been checked.
     pub moments: Vec<CallSummary>,
     pub faults: Vec<FaultEvent>,
     pub processes: Vec<ProcessEvent>,
@@ -61,28 +61,30 @@ pub struct Evidence {
     /// (node, log index, digest)
     pub digests: Vec<(u16, u64, Text)>,
     pub phases: Vec<(u64, Phase)>,
-    /// None in runs of older tools.
+    /// Empty in runs of older versions of the tool.
     pub machine_syncs: Vec<MachineSync>,
-    /// By node, each with its time. None of nodes that the tool did not start.
+    /// Timestamped samples by node, for the nodes that the tool started.
     pub footprints: BTreeMap<u16, Vec<(u64, Footprint)>>,
     /// First number and capacity of each series that a call opened.
     pub series: Map<SeriesCode, (u64, u64)>,
-    /// By log index that some answer showed to be committed, the time of the first that did.
+    /// For each log index that a response showed to be committed, the time of the first such
+    /// response.
     pub shown: Map<u64, u64>,
-    /// Calls of batches whose answers have no room left for their codes.
+    /// Batched calls whose responses omit their codes, because the batch reached the limit on
+    /// codes.
     pub beyond_the_codes: Set<u32>,
     pub log: Log,
     pub scans: BTreeMap<u16, Scan>,
-    /// What is missing or damaged.
+    /// Descriptions of missing or corrupt evidence.
     pub gaps: Vec<String>,
-    /// The history is the beginning of one: it has no end mark, or a damaged record that hides what
-    /// follows.
+    /// The history is truncated: it has no end mark, or a corrupt record hides the rest.
     pub history_is_cut: bool,
-    /// An answer has no call: calls are missing, and nobody knows which others.
+    /// A response has no call, so an unknown number of calls are missing.
     pub lacks_calls: bool,
-    /// Of the last record.
+    /// The time of the last record.
     pub last_ns: u64,
-    /// What a restore discarded, if the run had one. All else here is the history that survived.
+    /// The history that a restore discarded, if the run had one. All other fields describe the
+    /// history that survived.
     pub loss: Option<Loss>,
     /// Only in a live drill.
     pub real_totals: Vec<RealTotals>,
@@ -90,7 +92,7 @@ pub struct Evidence {
     pub earlier_runs: Option<Vec<EarlierRun>>,
 }
 
-/// What is sorted, or still to be, while the log is replayed.
+/// The sorted and partly sorted data that the replay of the log reads and adds to.
 pub struct Parts {
     pub links: ShardKeys,
     pub lots: usize,
@@ -103,17 +105,18 @@ impl Parts {
     /// Completes `evidence.scans`.
     ///
     /// # Errors
-    /// What is sorted cannot be written.
-    pub fn into_lots(self, evidence: &mut Evidence) -> io::Result<Shards> {
+    /// A scratch file cannot be written.
+    pub(crate) fn into_shards(self, evidence: &mut Evidence) -> io::Result<Shards> {
         Ok(Shards { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
     }
 }
 
 impl Evidence {
-    /// The heads of the scans, which are mostly a wait for the disk, are read beside all else.
+    /// Reads a run's evidence. The scans' headers and fingerprints are read on another thread,
+    /// because that is mostly waiting for the disk.
     ///
     /// # Errors
-    /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.
+    /// `run.json` cannot be read, or a scratch file cannot be written, so nothing can be checked.
     pub fn read(folder: &RunFolder, scratch: &Scratch) -> io::Result<(Self, Parts)> {
         let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
@@ -138,27 +141,27 @@ impl Evidence {
         Ok((evidence, parts))
     }
 
-    /// First the [`ShardKeys`], while another thread reads the log; then the calls, into their
-    /// lots.
+    /// Reads the [`ShardKeys`] while another thread reads the log, then sorts the calls into
+    /// shards.
     fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch, log: &Path, until_ns: u64) -> io::Result<Parts> {
-        let lots = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
-        let mut calls = Sorter::create(scratch, lots)?;
+        let shard_count = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
+        let mut calls = Sorter::create(scratch, shard_count)?;
         let live_index = self.facts.live.map(|live| live.first_index);
         let read_log = || Log::read_since(live_index, log, scratch.path().join("log"));
-        let (links, log) = join(|| ShardKeys::read(&folder.history(), lots), read_log);
+        let (keys, log) = join(|| ShardKeys::read(&folder.history(), shard_count), read_log);
         self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
         if let Some(loss) = &mut self.loss {
             loss.find_kept_term(&self.log);
         }
         let mut reads = IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
-        Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history(), until_ns);
+        Calls::new(self, &keys, &mut calls, &mut reads).read(&folder.history(), until_ns);
         self.gaps.extend(self.log.hole.clone());
-        let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
-        Ok(Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
+        let scans = ScanSorter::new(folder, Sorter::create(scratch, shard_count)?);
+        Ok(Parts { links: keys, lots: shard_count, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
     }
 
-    /// One node for each different content: what holds for its records holds for those of the
-    /// others.
+    /// One node for each distinct scan. A check of its records also holds for the nodes with
+    /// identical scans.
     pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
         self.scans.iter().filter(|(node, scan)| scan.kept_as == **node).map(|(node, scan)| (*node, scan))
     }
@@ -178,7 +181,7 @@ impl Evidence {
     }
 }
 
-/// Does the one here and the other on a thread of its own.
+/// Runs `here` on this thread and `there` on another, and returns both results.
 pub(crate) fn join<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
     std::thread::scope(|scope| {
         let there = scope.spawn(there);

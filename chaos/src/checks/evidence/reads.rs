@@ -7,12 +7,13 @@ use super::spill::{Scratch, Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, coded_struct};
 use crate::history::{Read, Request};
 
-/// So many parts of the log, each with its own bucket; the last has what is beyond.
+/// The log is divided into this many ranges, one per bucket. The last bucket also holds the reads
+/// beyond the log's end.
 const BUCKETS: u64 = 192;
-/// Log indexes of a shelf, at least: narrower ones would have next to nothing.
+/// The fewest log indexes per bucket. Narrower buckets would be nearly empty.
 const WIDTH_MIN: u64 = 4_096;
 
-/// A read that names an index.
+/// A read with its read index.
 #[derive(Debug)]
 pub struct ReadAt {
     pub index: u64,
@@ -25,30 +26,24 @@ coded_struct! {
     ReadAt { index, op, request, read }
 }
 
-/// Where they are put.
+/// Sorter of reads into buckets by read index.
 pub struct IndexBuckets {
     sorter: Sorter<ReadAt>,
-    /// Log indexes of a shelf.
+    /// Log indexes per bucket.
     width: u64,
-    /// The first shelf also has the reads below it.
+    /// The first bucket also holds the reads below this index.
     first_index: u64,
 }
 
 impl IndexBuckets {
-    /// For reads up to the log's `last_index`, the same part of the log on each shelf: one at a
-    /// time is in memory.
+    /// Divides the log's indexes evenly among the buckets, of which one at a time is loaded.
     ///
     /// # Errors
-    /// The file cannot be made.
-    pub fn create(scratch: &Scratch, last_index: u64) -> io::Result<Self> {
-        Self::spanning(scratch, 0, last_index)
-    }
-
-    /// As [`Self::create`], for a log that begins at `first_index`.
-    pub(super) fn spanning(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
-        let shelves = usize::try_from(BUCKETS).expect("few");
+    /// The file cannot be created.
+    pub(crate) fn spanning(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
+        let buckets = usize::try_from(BUCKETS).expect("few");
         let width = (last_index.saturating_sub(first_index) / BUCKETS + 1).max(WIDTH_MIN);
-        Ok(Self { sorter: Sorter::create(scratch, shelves)?, width, first_index })
+        Ok(Self { sorter: Sorter::create(scratch, buckets)?, width, first_index })
     }
 
     pub(super) fn put(&mut self, op: &Op, read: &Read) {
@@ -57,62 +52,62 @@ impl IndexBuckets {
     }
 
     fn put_at(&mut self, read: &ReadAt) {
-        let shelf = usize::try_from((read.index.saturating_sub(self.first_index) / self.width).min(BUCKETS - 1)).expect("few");
-        self.sorter.put(shelf, read);
+        let bucket = usize::try_from((read.index.saturating_sub(self.first_index) / self.width).min(BUCKETS - 1)).expect("few");
+        self.sorter.put(bucket, read);
     }
 
     /// # Errors
     /// The file cannot be written.
     pub fn finish(self) -> io::Result<Reads> {
         Ok(Reads {
-            shelves: self.sorter.finish()?,
+            buckets: self.sorter.finish()?,
             width: self.width,
             first_index: self.first_index,
-            next_shelf: 0,
+            next_bucket: 0,
             sorted: Vec::new(),
         })
     }
 }
 
-/// Hands the reads out, lowest index first.
+/// Yields the reads, lowest index first.
 pub struct Reads {
-    shelves: Sorted<ReadAt>,
+    buckets: Sorted<ReadAt>,
     width: u64,
     first_index: u64,
-    next_shelf: u64,
-    /// Of the last shelf that was read, the highest index first.
+    next_bucket: u64,
+    /// The rest of the current bucket, highest index first.
     sorted: Vec<ReadAt>,
 }
 
 impl Reads {
-    /// The next one of an index below `index`.
+    /// The next read, if its index is below `index`.
     ///
     /// # Errors
     /// The file cannot be read.
     pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
-        let last_shelf = index.saturating_sub(self.first_index + 1) / self.width;
-        while self.sorted.is_empty() && self.next_shelf < BUCKETS && self.next_shelf <= last_shelf {
+        let last_bucket = index.saturating_sub(self.first_index + 1) / self.width;
+        while self.sorted.is_empty() && self.next_bucket < BUCKETS && self.next_bucket <= last_bucket {
             self.open_next()?;
         }
         Ok(self.sorted.pop_if(|read| read.index < index))
     }
 
-    /// The next one, whatever its index.
+    /// The next read, whatever its index.
     ///
     /// # Errors
     /// The file cannot be read.
     pub fn next_of_all(&mut self) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_shelf < BUCKETS {
+        while self.sorted.is_empty() && self.next_bucket < BUCKETS {
             self.open_next()?;
         }
         Ok(self.sorted.pop())
     }
 
     fn open_next(&mut self) -> io::Result<()> {
-        let shelf = usize::try_from(self.next_shelf).expect("few");
-        self.shelves.load(&(shelf..shelf + 1))?.read(shelf, |read| self.sorted.push(read))?;
+        let bucket = usize::try_from(self.next_bucket).expect("few");
+        self.buckets.load(&(bucket..bucket + 1))?.read(bucket, |read| self.sorted.push(read))?;
         self.sorted.sort_unstable_by_key(|read| std::cmp::Reverse((read.index, read.op)));
-        self.next_shelf += 1;
+        self.next_bucket += 1;
         Ok(())
     }
 }
@@ -127,14 +122,14 @@ mod tests {
         const LAST_INDEX: u64 = 10_000_000;
         const READS: u64 = 10_000;
         let folder = tempfile::tempdir().unwrap();
-        let scratch = Scratch::create(folder.path().join("judging")).unwrap();
-        let mut shelves = IndexBuckets::create(&scratch, LAST_INDEX).unwrap();
+        let scratch = Scratch::create(folder.path().join("scratch")).unwrap();
+        let mut buckets = IndexBuckets::spanning(&scratch, 0, LAST_INDEX).unwrap();
         let step = LAST_INDEX / READS;
         for index in (0..=READS).rev().map(|nth| nth * step) {
             let read = Read { read_index: Some(index), ledger_time_ms: 0, answer: ReadAnswer::Absent };
-            shelves.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read });
+            buckets.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read });
         }
-        let mut reads = shelves.finish().unwrap();
+        let mut reads = buckets.finish().unwrap();
         let (mut expected, mut held_max) = (0, 0);
         while let Some(read) = reads.next_below(LAST_INDEX).unwrap() {
             assert_eq!(read.index, expected);

@@ -18,14 +18,14 @@ use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
 use crate::util::hash::Map;
 
-/// One replica, but for its orders and what hangs on them: those are in the lots.
+/// One replica's scan, without the records that belong to orders. Those are in the shards.
 #[derive(Debug, Clone)]
 pub struct Scan {
     pub header: ScanHeader,
-    /// (These two are empty until the lots are complete.)
+    /// `series` and `policies` are empty until the shards are complete.
     pub series: Vec<Series>,
     pub policies: Vec<PolicySeen>,
-    /// Of the records' bytes.
+    /// The hash of the records' bytes.
     pub fingerprint: [u8; 32],
     /// The node whose records are kept: replicas with the same bytes share them.
     pub kept_as: u16,
@@ -45,7 +45,7 @@ coded_enum! {
     Scanned { 1 Order(seen), 2 Payment(seen), 3 Refund(seen), 4 Stamping(order, document, seen), 5 Correction(seen) }
 }
 
-/// The records of a scan, as far as they are in one lot.
+/// The records of a scan that belong to one shard.
 #[derive(Debug, Default)]
 pub struct ScanRecords {
     pub orders: Map<OrderId, OrderSeen>,
@@ -54,7 +54,7 @@ pub struct ScanRecords {
     pub stampings: Map<(OrderId, Digest), StampingSeen>,
     /// By the position of the wrong entry.
     pub corrections: Map<Place, CorrectionSeen>,
-    /// Keys that came more than once: no ledger can hold them.
+    /// Duplicate keys, which no ledger can hold.
     pub doubled: Vec<String>,
 }
 
@@ -98,14 +98,14 @@ impl ScanRecords {
     }
 }
 
-/// Notes a key that was there before: no ledger can hold it twice.
+/// Inserts a record, and notes its key if it is a duplicate.
 fn keep<K: Eq + Hash, V>(there: &mut Map<K, V>, key: K, value: V, doubled: &mut Vec<String>, text: impl FnOnce() -> String) {
     if there.insert(key, value).is_some() {
         doubled.push(text());
     }
 }
 
-/// Of each node that has a scan, all but its records; and what is wrong with the others.
+/// Returns each readable scan without its records, and an error message for each of the others.
 pub(super) fn heads(folder: &RunFolder, nodes: &[u16]) -> (BTreeMap<u16, Scan>, Vec<String>) {
     let (mut scans, mut gaps) = (BTreeMap::<u16, Scan>::new(), Vec::new());
     for node in nodes {
@@ -132,41 +132,41 @@ pub struct Common {
     pub policies: Vec<PolicySeen>,
 }
 
-/// Reads the records of each scan once, when the model is at its index: they stand nearly in the
-/// model's own order.
+/// Reads the records of each scan once, when the model reaches the scan's index. They are nearly in
+/// the model's own order.
 pub struct ScanSorter {
     folder: RunFolder,
-    lots: Sorter<(u16, Scanned)>,
-    /// By node. Of a scan that cannot be read to its end, what was sorted already belongs to no
-    /// scan.
+    sorter: Sorter<(u16, Scanned)>,
+    /// By node. If a scan cannot be read to its end, its records that are already sorted are
+    /// ignored.
     read: BTreeMap<u16, io::Result<Common>>,
 }
 
 impl ScanSorter {
-    pub(super) fn new(folder: &RunFolder, lots: Sorter<(u16, Scanned)>) -> Self {
-        Self { folder: folder.clone(), lots, read: BTreeMap::new() }
+    pub(super) fn new(folder: &RunFolder, sorter: Sorter<(u16, Scanned)>) -> Self {
+        Self { folder: folder.clone(), sorter, read: BTreeMap::new() }
     }
 
-    /// Shows a node's records to `look` in flight into the lots, some at a time. `None`: the scan
-    /// cannot be read to its end.
-    pub fn sort(&mut self, node: u16, links: &ShardKeys, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
+    /// Sorts a node's records into the shards, and passes each batch to `inspect` first. Returns
+    /// `None` if the scan cannot be read to its end.
+    pub fn sort(&mut self, node: u16, keys: &ShardKeys, mut inspect: impl FnMut(&[Scanned])) -> Option<&Common> {
         let read = self.read.entry(node).or_insert_with(|| {
             read_records(&self.folder.scan(node), |records| {
-                look(&records);
-                links.announce(records.iter().filter_map(Scanned::payment));
-                records.into_iter().for_each(|record| self.lots.put(record.lot(links), &(node, record)));
+                inspect(&records);
+                keys.announce(records.iter().filter_map(Scanned::payment));
+                records.into_iter().for_each(|record| self.sorter.put(record.shard(keys), &(node, record)));
             })
         });
         read.as_ref().ok()
     }
 
-    /// Sorts those that nobody has asked for, and makes each of `evidence.scans` whole, or a gap.
+    /// Sorts the remaining scans. Completes each of `evidence.scans`, or replaces it with a gap.
     ///
     /// # Errors
-    /// What is sorted cannot be written.
-    pub(super) fn finish(mut self, links: &ShardKeys, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
+    /// A scratch file cannot be written.
+    pub(super) fn finish(mut self, keys: &ShardKeys, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
         for (node, head) in std::mem::take(&mut evidence.scans) {
-            self.sort(head.kept_as, links, |_| {});
+            self.sort(head.kept_as, keys, |_| {});
             match &self.read[&head.kept_as] {
                 Ok(Common { series, policies }) => {
                     evidence.scans.insert(node, Scan { series: series.clone(), policies: policies.clone(), ..head });
@@ -174,23 +174,23 @@ impl ScanSorter {
                 Err(cause) => evidence.gaps.push(gap(node, cause)),
             }
         }
-        self.lots.finish()
+        self.sorter.finish()
     }
 }
 
-/// They are decoded on a thread of their own.
+/// Decodes the records on a background thread.
 fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>)) -> io::Result<Common> {
     let mut common = Common::default();
     let messages = DelimitedReader::open(scan)?.skip(1);
     let records = messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
     std::thread::scope(|scope| {
-        ahead(scope, AT_ONCE, records, |_| 1).try_for_each(|some| some.into_iter().collect::<io::Result<_>>().map(&mut take))
+        ahead(scope, AT_ONCE, records, |_| 1).try_for_each(|batch| batch.into_iter().collect::<io::Result<_>>().map(&mut take))
     })?;
     Ok(common)
 }
 
 impl Common {
-    /// Gives back what belongs to an order.
+    /// Keeps a series or a policy, and returns any record that belongs to an order.
     fn take(&mut self, message: ScanLedgerResponse) -> io::Result<Option<Scanned>> {
         match message.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
             Item::Series(series) => self.series.push(series),
@@ -201,7 +201,7 @@ impl Common {
     }
 }
 
-/// A node's scan, without any of its records yet.
+/// Reads the header and the fingerprint of a node's scan.
 fn head(folder: &RunFolder, node: u16) -> io::Result<Scan> {
     let mut reader = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?;
     let Some(Item::Header(header)) = reader.next().transpose()?.and_then(|first| first.item) else {
@@ -243,13 +243,13 @@ impl Scanned {
         }
     }
 
-    fn lot(&self, links: &ShardKeys) -> usize {
+    fn shard(&self, keys: &ShardKeys) -> usize {
         match self {
-            Self::Order(seen) => links.of_order(seen.order),
-            Self::Payment(seen) => links.of_payment(&seen.payment, Some(seen.order)),
-            Self::Refund(seen) => links.of_payment(&seen.payment, Some(seen.order)),
-            Self::Correction(seen) => links.of_payment(&seen.payment, Some(seen.order)),
-            Self::Stamping(order, ..) => links.of_order(*order),
+            Self::Order(seen) => keys.of_order(seen.order),
+            Self::Payment(seen) => keys.of_payment(&seen.payment, Some(seen.order)),
+            Self::Refund(seen) => keys.of_payment(&seen.payment, Some(seen.order)),
+            Self::Correction(seen) => keys.of_payment(&seen.payment, Some(seen.order)),
+            Self::Stamping(order, ..) => keys.of_order(*order),
         }
     }
 }

@@ -11,41 +11,42 @@ use rustc_hash::FxBuildHasher;
 use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
 use crate::util::hash::{Map, Set};
 
-/// Look-ups that are made together. The table is in no cache, and a processor waits for the memory
-/// of many at once only in a short loop.
+/// Look-ups per batch. The table does not fit in the CPU cache, and cache misses overlap only in a
+/// tight loop.
 pub(super) const AT_ONCE: usize = 256;
 
 #[derive(Debug, Default)]
 pub struct ShardKeys {
-    lots: usize,
-    /// By the hash of a payment's name, that of the order that it was sent for. (Two names of one
-    /// hash are taken for one payment of two orders: nothing is lost but some balance.)
+    shard_count: usize,
+    /// The hash of each payment's order, by the hash of the payment's name. A collision looks like
+    /// one payment with two orders, which only makes the shards less even.
     orders: Map<u64, u64>,
     /// Orders that share a payment with another.
     entangled: Set<u64>,
 }
 
 impl ShardKeys {
-    /// What calls say of payments. Of a damaged history, those that are whole may count.
+    /// Reads which order each payment was sent for. In a corrupt history, intact records after the
+    /// corruption may be included.
     #[must_use]
-    pub fn read(history: &Path, lots: usize) -> Self {
-        let mut links = Self { lots, ..Self::default() };
-        let Ok(mut reader) = HistoryReader::open(history) else { return links };
+    pub fn read(history: &Path, shard_count: usize) -> Self {
+        let mut keys = Self { shard_count, ..Self::default() };
+        let Ok(mut reader) = HistoryReader::open(history) else { return keys };
         let payments = std::iter::from_fn(|| reader.next_recorded_payment().ok().flatten());
         let mut hashes = payments.map(|(payment, order)| (hash(&payment), hash(&order))).fuse().peekable();
         while hashes.peek().is_some() {
-            let some: Vec<(u64, u64)> = hashes.by_ref().take(AT_ONCE).collect();
-            for (payment, order) in some {
-                let first = *links.orders.entry(payment).or_insert(order);
+            let batch: Vec<(u64, u64)> = hashes.by_ref().take(AT_ONCE).collect();
+            for (payment, order) in batch {
+                let first = *keys.orders.entry(payment).or_insert(order);
                 if first != order {
-                    links.entangled.extend([first, order]);
+                    keys.entangled.extend([first, order]);
                 }
             }
         }
-        links
+        keys
     }
 
-    /// Has the processor fetch what [`Self::of_payment`] is about to look up.
+    /// Prefetches into the CPU cache the entries that [`Self::of_payment`] is about to look up.
     pub fn announce<'a>(&self, payments: impl Iterator<Item = &'a PaymentName>) {
         let hashes: Vec<u64> = payments.map(hash).collect();
         std::hint::black_box(hashes.iter().filter(|payment| self.orders.contains_key(payment)).count());
@@ -56,7 +57,7 @@ impl ShardKeys {
         self.of_hash(hash(&order))
     }
 
-    /// `order`: where the payment goes if no call named it.
+    /// The shard of a payment. If no call named the payment, `order` decides.
     #[must_use]
     pub fn of_payment(&self, payment: &PaymentName, order: Option<OrderId>) -> usize {
         match (self.orders.get(&hash(payment)), order) {
@@ -66,14 +67,14 @@ impl ShardKeys {
         }
     }
 
-    /// As [`Self::of_request`], of one that is in the history: these made the links, so that its
-    /// payment need not be looked up.
+    /// As [`Self::of_request`], for a request in the history. The keys were built from these
+    /// requests, so a payment needs no look-up.
     #[must_use]
     pub fn of_call(&self, request: &Request) -> Option<usize> {
         if let Request::RecordPayment { order, .. } = request { Some(self.of_order(*order)) } else { self.of_request(request) }
     }
 
-    /// A notice is where its call is.
+    /// The shard of a provider's record. A notification is in the same shard as its call.
     #[must_use]
     pub fn of_event(&self, event: &ProviderEvent) -> usize {
         match event.step {
@@ -82,7 +83,7 @@ impl ShardKeys {
         }
     }
 
-    /// `None`: it is about no order that it names.
+    /// The shard of a request, or `None` if it names no order or payment.
     #[must_use]
     pub fn of_request(&self, request: &Request) -> Option<usize> {
         match request {
@@ -112,8 +113,8 @@ impl ShardKeys {
         if self.entangled.contains(&order) {
             return 0;
         }
-        // The high half: hash tables use the low one.
-        usize::try_from(order >> 32).expect("32 bits") % self.lots
+        // Use the high half, because hash tables use the low half.
+        usize::try_from(order >> 32).expect("32 bits") % self.shard_count
     }
 }
 

@@ -13,28 +13,29 @@ use crate::history::{OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, Refu
 use crate::model::Reply;
 use crate::util::hash::Map;
 
-/// Bytes of a history that make a lot: few, for a dozen checks go over it, which should find it in the processor's cache.
+/// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
+/// cache.
 const HISTORY_BYTES: u64 = 256 << 10;
-/// Neighbours are read from the files together: at most so many are a stack.
+/// The most shards in a group, which is read from the files at once.
 const GROUP_SHARDS_MAX: usize = 32;
-/// However many processors there are.
+/// Groups that are checked concurrently, whatever the number of cores.
 pub const CONCURRENT_GROUPS: usize = 2;
-/// Each takes four bytes of memory in each run of a file.
+/// Each shard takes four bytes of memory for each sorted run in a file.
 const SHARDS_MAX: u64 = 16_384;
-/// So that a small run, too, is judged in lots: there is one way to judge.
+/// A small run is sharded too, so that all runs take the same code path.
 const SHARDS_MIN: u64 = 3;
 
-/// How many lots a history of so many bytes is judged in.
+/// The number of shards for a history of this size.
 #[must_use]
 pub fn shard_count(history_bytes: u64) -> usize {
     usize::try_from((history_bytes / HISTORY_BYTES).clamp(SHARDS_MIN, SHARDS_MAX)).expect("few")
 }
 
-/// What is sorted into lots.
+/// A record that is sorted into shards.
 #[derive(Debug)]
 pub enum Piece {
     Call(Op),
-    /// A further answer to the n-th call.
+    /// A further response to the n-th call.
     Late(u32, Answered),
     Listed(Listed),
     Provider(ProviderEvent),
@@ -42,11 +43,11 @@ pub enum Piece {
     Expired(OrderId, Expiry),
 }
 
-/// What a page of a list showed of one order or payment.
+/// One order, payment or refund on a page of a list.
 #[derive(Debug)]
 pub struct Listed {
     pub op: u64,
-    /// That the page is good for.
+    /// The page's read index.
     pub index: Option<u64>,
     pub shown: Page,
 }
@@ -58,7 +59,7 @@ pub enum Page {
     Refund(RefundSeen),
 }
 
-/// What a client (or the operator) sent, as it stands in the log, and what it must have been answered.
+/// A client's or an operator's command in the log, with the reply that the model expects.
 #[derive(Debug)]
 pub struct Command {
     pub place: Place,
@@ -66,7 +67,7 @@ pub struct Command {
     pub reply: Reply,
 }
 
-/// Where the log expires an order, and how long it may have waited for its payment.
+/// The log position at which an order expired, and its payment window.
 #[derive(Debug, Clone, Copy)]
 pub struct Expiry {
     pub place: Place,
@@ -86,70 +87,70 @@ coded_enum! {
     Page { 1 Order(seen), 2 Payment(seen), 3 Refund(seen) }
 }
 
-/// All lots, in their files.
+/// All shards, on disk.
 pub struct Shards {
     pub count: usize,
     /// The output of each sorter, in a file of its own.
     pub pieces: Vec<Sorted<Piece>>,
-    /// Each with the node whose replica has it.
+    /// The scanned records, each with its node.
     pub scanned: Sorted<(u16, Scanned)>,
 }
 
 impl Shards {
     #[must_use]
-    pub fn stacks(&self) -> usize {
-        self.count.div_ceil(self.stack_lots())
+    pub(crate) fn group_count(&self) -> usize {
+        self.count.div_ceil(self.group_size())
     }
 
-    /// A small run, too, has several stacks.
-    fn stack_lots(&self) -> usize {
+    /// Shards per group. Even a small run has several groups.
+    fn group_size(&self) -> usize {
         self.count.div_ceil(CONCURRENT_GROUPS).min(GROUP_SHARDS_MAX)
     }
 
-    /// None, beyond the last stack.
-    fn of_stack(&self, stack: usize) -> Range<usize> {
-        let first = |stack: usize| (stack * self.stack_lots()).min(self.count);
-        first(stack)..first(stack + 1)
+    /// Empty beyond the last group.
+    fn shards_in(&self, group: usize) -> Range<usize> {
+        let first = |group: usize| (group * self.group_size()).min(self.count);
+        first(group)..first(group + 1)
     }
 
-    /// Calls `take` with each lot of a stack.
+    /// Calls `take` with each shard of a group.
     ///
     /// # Errors
     /// A file cannot be read.
-    pub fn read(&self, stack: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
-        let (numbers, next) = (self.of_stack(stack), self.of_stack(stack + CONCURRENT_GROUPS));
+    pub fn read(&self, group: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
+        let (numbers, next) = (self.shards_in(group), self.shards_in(group + CONCURRENT_GROUPS));
         let pieces = self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
         let scanned = self.scanned.load(&numbers)?;
         self.pieces.iter().for_each(|part| part.announce(&next));
         self.scanned.announce(&next);
-        let mut lot = Shard::default();
+        let mut shard = Shard::default();
         for number in numbers {
-            lot.clear();
-            lot.read(&pieces, &scanned, number)?;
-            take(&lot);
+            shard.clear();
+            shard.read(&pieces, &scanned, number)?;
+            take(&shard);
         }
         Ok(())
     }
 }
 
-/// One lot, in memory.
+/// One shard, in memory.
 #[derive(Debug, Default)]
 pub struct Shard {
-    /// In the order of their calls.
+    /// In the order in which they were called.
     pub ops: Vec<Op>,
     pub listed: Vec<Listed>,
     pub provider: Vec<ProviderEvent>,
     /// In the order of the log.
     pub commands: Vec<Command>,
-    /// Which of them stands where.
+    /// The index in `commands` of each log position.
     at: Map<Place, usize>,
     pub expired: Map<OrderId, Expiry>,
-    /// By node; of replicas with the same records, one.
+    /// By node. Replicas with identical records share one entry.
     pub scans: Map<u16, ScanRecords>,
 }
 
 impl Shard {
-    /// Its room stays, for the next one.
+    /// Keeps the allocations for the next shard.
     fn clear(&mut self) {
         let Self { ops, listed, provider, commands, at, expired, scans } = self;
         ops.clear();
@@ -168,7 +169,7 @@ impl Shard {
         }
         scanned.read(number, |(node, record)| self.scans.entry(node).or_default().take(record))?;
         self.at.extend(self.commands.iter().enumerate().map(|(at, command)| (command.place, at)));
-        // (An op is large: by its key, each is moved once.)
+        // An op is large, and sorting by cached keys moves each only once.
         self.ops.sort_by_cached_key(|op| op.nth);
         for (nth, answer) in late {
             if let Ok(at) = self.ops.binary_search_by_key(&nth, |op| op.nth) {
@@ -191,13 +192,13 @@ impl Shard {
         }
     }
 
-    /// What stands at a place, if it is the lot's.
+    /// The command at a log position, if it belongs to this shard.
     #[must_use]
     pub fn at(&self, place: Place) -> Option<&Command> {
         self.at.get(&place).map(|at| &self.commands[*at])
     }
 
-    /// Empty, with room for something of each of the lot's orders: an order takes two calls.
+    /// An empty map with capacity for the shard's orders, at two calls per order.
     #[must_use]
     pub fn map<K, V>(&self) -> Map<K, V> {
         Map::with_capacity_and_hasher(self.ops.len() / 2, Default::default())
@@ -210,19 +211,20 @@ mod tests {
     use crate::checks::evidence::{Scratch, Sorter};
     use crate::history::StampingSeen;
 
-    /// The last stack is not full.
+    /// The last group is not full.
     const COUNT: u8 = 70;
 
-    /// Lot n has an expiry of order n, and on nodes 1 and 2 a stamp of it, with the node for its number.
-    fn lots(scratch: &Scratch) -> Shards {
+    /// Shard n has an expiry of order n, and a stamp of that order on nodes 1 and 2. The stamp's
+    /// number is the node's.
+    fn shards(scratch: &Scratch) -> Shards {
         let count = COUNT.into();
         let (mut pieces, mut scanned) = (Sorter::create(scratch, count).unwrap(), Sorter::create(scratch, count).unwrap());
-        for lot in (0..COUNT).rev() {
+        for shard in (0..COUNT).rev() {
             let place = Place::default();
-            pieces.put(lot.into(), &Piece::Expired([lot; 16], Expiry { place, window_ms: 0 }));
+            pieces.put(shard.into(), &Piece::Expired([shard; 16], Expiry { place, window_ms: 0 }));
             for node in [1_u16, 2] {
                 let seen = StampingSeen { series: *b"EM1", number: node.into(), place, stamped_at_ms: 0 };
-                scanned.put(lot.into(), &(node, Scanned::Stamping([lot; 16], [0; 32], seen)));
+                scanned.put(shard.into(), &(node, Scanned::Stamping([shard; 16], [0; 32], seen)));
             }
         }
         Shards { count, pieces: vec![pieces.finish().unwrap()], scanned: scanned.finish().unwrap() }
@@ -231,14 +233,14 @@ mod tests {
     #[test]
     fn every_shard_is_in_one_group_and_starts_empty() {
         let run = tempfile::tempdir().unwrap();
-        let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
+        let shards = shards(&Scratch::create(run.path().join("scratch")).unwrap());
         let mut orders = Vec::new();
-        for stack in 0..lots.stacks() {
-            let take = |lot: &Shard| {
-                orders.extend(lot.expired.keys().map(|order| order[0]));
-                assert_eq!([1, 2].map(|node| lot.scans[&node].stampings.len()), [1, 1]);
+        for group in 0..shards.group_count() {
+            let take = |shard: &Shard| {
+                orders.extend(shard.expired.keys().map(|order| order[0]));
+                assert_eq!([1, 2].map(|node| shard.scans[&node].stampings.len()), [1, 1]);
             };
-            lots.read(stack, take).unwrap();
+            shards.read(group, take).unwrap();
         }
         assert!(orders.into_iter().eq(0..COUNT));
     }

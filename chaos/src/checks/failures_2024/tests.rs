@@ -1,8 +1,9 @@
 //! Tests of the checks for the five failures of 2024.
 
 use super::*;
+use crate::checks::evidence::Op;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard, unknown, with_case, written,
+    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with, unknown, with_case, written,
 };
 use crate::history::{
     FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
@@ -41,10 +42,10 @@ fn logged(log_index: u64, request: Request, answer: Answer) -> Command {
 /// As `counted`, with a log.
 fn counted_with(ops: Vec<Op>, commands: Vec<Command>, records: ScanRecords) -> [Tally; 3] {
     let scans = [(1, scan(1, 9))].into_iter().collect();
-    let mut lot = shard(ops);
-    lot.commands = commands;
-    lot.scans = [(1, records)].into_iter().collect();
-    with_case(&Evidence { scans, ..Evidence::default() }, &lot, |case| tallies(&OrderFailures::of(case)))
+    let mut shard = shard_with(ops);
+    shard.commands = commands;
+    shard.scans = [(1, records)].into_iter().collect();
+    with_case(&Evidence { scans, ..Evidence::default() }, &shard, |case| tallies(&OrderFailures::of(case)))
 }
 
 fn paid(log_index: u64) -> Op {
@@ -95,7 +96,7 @@ fn second_payment_is_refunded_in_full() {
     let owed = |amount_idr| RefundSeen { payment: name("two"), amount_idr, ..refund(RefundReason::AlreadyPaid) };
     let of_another_order = PaymentSeen { order: [2; 16], ..named("two", Applied) };
     let outcome = |payment: &PaymentSeen| WriteAnswer::Noticed { outcome: payment.outcome };
-    let told = |(op, payment): (u64, &PaymentSeen)| {
+    let reported = |(op, payment): (u64, &PaymentSeen)| {
         let PaymentSeen { payment: name, order, amount_idr, .. } = payment.clone();
         call(
             op,
@@ -112,7 +113,7 @@ fn second_payment_is_refunded_in_full() {
         (vec![named("one", Applied), named("two", Applied)], vec![], (1, 1)),
         (vec![named("one", Applied), of_another_order], vec![], (0, 0)),
     ] {
-        let ops: Vec<Op> = (1..).zip(&payments).map(told).collect();
+        let ops: Vec<Op> = (1..).zip(&payments).map(reported).collect();
         assert_eq!(counted(ops.clone(), records(&[], &payments, &refunds))[1], expected, "{payments:?}");
         // No replica has a record of the second payment.
         let forgotten = counted(ops, records(&[], &payments[..1], &[]))[1];
@@ -226,8 +227,8 @@ fn failures_include_the_findings_of_their_invariants() {
     let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
     let other = |op| CallSummary::of(&call(op, [1, 2], pay("one"), read.clone()));
     let unanswered = CallSummary::of(&call(4, [1, 2], due.clone(), unknown()));
-    let moments = vec![CallSummary::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
-    let evidence = Evidence { moments, ..an_outage() };
+    let summaries = vec![CallSummary::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
+    let evidence = Evidence { moments: summaries, ..an_outage() };
     let found = |id: &str, checked, violations| {
         let mut finding = Finding::new(id, "");
         (finding.checked, finding.violations) = (checked, violations);
@@ -237,7 +238,7 @@ fn failures_include_the_findings_of_their_invariants() {
     let mut replay = Replay::default();
     replay.wrong_refund_lists = 10;
     let write = Acknowledged { intended_ns: 110 * MS, invoked_ns: 110 * MS, returned_ns: 120 * MS };
-    let told = |findings: &[Finding]| -> Vec<(String, u64, u64)> {
+    let reported = |findings: &[Finding]| -> Vec<(String, u64, u64)> {
         let failures = failures_2024(&evidence, &replay, &[write], with_tallies([(1, 2), (3, 4), (5, 6)]), findings);
         failures.into_iter().map(|failure| (failure.name, failure.checked, failure.violations)).collect()
     };
@@ -250,8 +251,8 @@ fn failures_include_the_findings_of_their_invariants() {
             ("unknown".to_owned(), unknown.0, unknown.1),
         ]
     };
-    assert_eq!(told(&findings), expected(3, (21, 12)));
-    assert_eq!(told(&[]), expected(0, (1, 10)));
+    assert_eq!(reported(&findings), expected(3, (21, 12)));
+    assert_eq!(reported(&[]), expected(0, (1, 10)));
 }
 
 #[test]
@@ -295,10 +296,10 @@ fn payment_refused_in_the_log_is_not_counted() {
 #[test]
 fn lost_payment_is_reported_with_its_name_and_calls() {
     let evidence = Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
-    let lot = shard(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
-    let told = with_case(&evidence, &lot, |case| OrderFailures::of(case).0[0].shown[0].clone());
-    assert_eq!(told.ops, [1, 2]);
-    assert!(told.text.starts_with("payment midtrans/one was accepted"), "{told:?}");
+    let shard = shard_with(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
+    let reported = with_case(&evidence, &shard, |case| OrderFailures::of(case).0[0].shown[0].clone());
+    assert_eq!(reported.ops, [1, 2]);
+    assert!(reported.text.starts_with("payment midtrans/one was accepted"), "{reported:?}");
 }
 
 #[test]

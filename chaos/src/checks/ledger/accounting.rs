@@ -72,7 +72,7 @@ pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding
             });
         }
     }
-    finding.unsure_if_empty("no replica was scanned")
+    finding.inconclusive_if_empty("no replica was scanned")
 }
 
 fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut Accounts, finding: &mut Finding) {

@@ -47,7 +47,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
         }
     }
     for node in lagging {
-        finding.unsure(format!("node {node} was scanned before it had applied every acknowledged write"));
+        finding.mark_inconclusive(format!("node {node} was scanned before it had applied every acknowledged write"));
     }
     finding
 }
@@ -59,14 +59,14 @@ pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     for node in &evidence.facts.nodes {
         if !evidence.scans.contains_key(node) {
-            finding.unsure(format!("node {node} was not scanned"));
+            finding.mark_inconclusive(format!("node {node} was not scanned"));
         }
     }
     finding.merge(replay.records.clone());
     for node in &replay.scans_beyond {
-        finding.unsure(format!("node {node} was scanned at an index that the exported log lacks"));
+        finding.mark_inconclusive(format!("node {node} was scanned at an index that the exported log lacks"));
     }
-    finding.unsure_if_empty("no write was acknowledged")
+    finding.inconclusive_if_empty("no write was acknowledged")
 }
 
 fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {

@@ -23,7 +23,7 @@ use crate::util::stats::MS;
 pub fn orders_expire_in_time(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Expiry);
     if let Some(hole) = &case.evidence.log.hole {
-        finding.unsure(hole.clone());
+        finding.mark_inconclusive(hole.clone());
     }
     let placed = placed(case);
     for (id, group) in &case.groups {
@@ -44,7 +44,7 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
         }
     }
     no_order_is_overdue(case, &mut finding);
-    finding.unsure_if_empty("no order was placed")
+    finding.inconclusive_if_empty("no order was placed")
 }
 
 fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
     use crate::checks::Evidence;
     use crate::checks::evidence::{Command, Expiry};
-    use crate::checks::fixtures::{ORDER, at, call, order, place, records, run_check, scan, shard, unknown};
+    use crate::checks::fixtures::{ORDER, at, call, order, place, records, run_check, scan, shard_with, unknown};
     use crate::model::Reply;
     use crate::proto::admin::Totals;
 
@@ -105,12 +105,12 @@ mod tests {
     /// index 8. Index 9 was reported at `shown_ms`.
     fn check(is_placed: bool, expires: bool, shown_ms: Option<u64>) -> (u64, u64) {
         let shown = shown_ms.map(|at_ms| (9, at_ms * MS)).into_iter().collect();
-        let mut lot = shard(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
+        let mut shard = shard_with(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
         let answer = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
         let reply = Reply { place: at(2), replayed: false, answer };
-        lot.commands.extend(is_placed.then(|| Command { place: at(2), request: place(3), reply }));
-        lot.expired.extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
-        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &lot, orders_expire_in_time);
+        shard.commands.extend(is_placed.then(|| Command { place: at(2), request: place(3), reply }));
+        shard.expired.extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
+        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &shard, orders_expire_in_time);
         (finding.checked, finding.violations)
     }
 
@@ -131,8 +131,8 @@ mod tests {
     fn waiting(state: OrderState, [fresh_ms, scan_ms]: [u64; 2], ledger_time_ms: i64, other_applied: u64) -> u64 {
         let mut scans = [scan(1, 9), scan(2, other_applied)];
         scans[0].header.totals = Some(Totals { ledger_time_ms, ..Totals::default() });
-        let mut lot = shard(Vec::new());
-        lot.scans = [(1, records(&[order(state)], &[], &[]))].into_iter().collect();
+        let mut shard = shard_with(Vec::new());
+        shard.scans = [(1, records(&[order(state)], &[], &[]))].into_iter().collect();
         let evidence = Evidence {
             shown: [(2, 1_000 * MS)].into_iter().collect(),
             scans: scans.into_iter().map(|scan| (scan.kept_as, scan)).collect(),
@@ -140,15 +140,15 @@ mod tests {
             fresh_write_ns: Some(fresh_ms * MS),
             ..Evidence::default()
         };
-        run_check(&evidence, &lot, orders_expire_in_time).violations
+        run_check(&evidence, &shard, orders_expire_in_time).violations
     }
 
     #[test]
     fn unpaid_order_is_inconclusive_without_a_fresh_write() {
-        let mut lot = shard(Vec::new());
-        lot.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
+        let mut shard = shard_with(Vec::new());
+        shard.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
         let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
-        let finding = run_check(&evidence, &lot, orders_expire_in_time).conclude();
+        let finding = run_check(&evidence, &shard, orders_expire_in_time).conclude();
         assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"), "{finding:?}");
     }
 

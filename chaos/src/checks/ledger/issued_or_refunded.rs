@@ -235,7 +235,7 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     }
     seen.conclude(&mut finding);
     case.scans().for_each(|replica| seen.stays_void(&mut finding, replica));
-    finding.unsure_if_empty("no payment was ever seen")
+    finding.inconclusive_if_empty("no payment was ever seen")
 }
 
 fn op_ids(ops: [u64; 2]) -> Vec<u64> {

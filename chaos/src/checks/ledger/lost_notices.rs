@@ -70,11 +70,11 @@ pub fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<F
             Some(ReconcileRun::DIFFERS) => finding.violated(&[], Some(run.through_index), || {
                 format!("reconciliation {nth} left differences between the statement and the ledger")
             }),
-            _ => finding.unsure(format!("reconciliation {nth} did not finish")),
+            _ => finding.mark_inconclusive(format!("reconciliation {nth} did not finish")),
         }
     }
     if recovered == 0 {
-        finding.unsure("there was nothing to check: reconciliation recovered no payment");
+        finding.mark_inconclusive("there was nothing to check: reconciliation recovered no payment");
     }
     Some(finding)
 }

@@ -27,7 +27,7 @@ impl Sums {
 pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Finding {
     let mut finding = Finding::of(Invariant::MoneyBalances);
     if let Some(hole) = &evidence.log.hole {
-        finding.unsure(hole.clone());
+        finding.mark_inconclusive(hole.clone());
     }
     if let Some(index) = replay.unbalanced_at {
         finding.violated(&[], Some(index), || "the totals of the replayed log do not balance".into());
@@ -66,7 +66,7 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
             });
         }
     }
-    finding.unsure_if_empty("no totals were sampled")
+    finding.inconclusive_if_empty("no totals were sampled")
 }
 
 fn balances(totals: &LedgerTotals) -> bool {

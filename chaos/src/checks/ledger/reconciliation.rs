@@ -22,7 +22,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted) {
         if charges.insert(&event.payment, event).is_some() {
             let id = &event.payment.payment_id;
-            finding.unsure(format!("payment {id} was charged twice under one id, which is a bug in the tool"));
+            finding.mark_inconclusive(format!("payment {id} was charged twice under one id, which is a bug in the tool"));
         }
     }
     charged_is_recorded(case, &charges, &mut finding);
@@ -32,7 +32,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     let paid_out = paid_out(case, &mut finding);
     paid_out_is_settled(case, &paid_out, &mut finding);
     settled_is_paid_out(case, &paid_out, &mut finding);
-    finding.unsure_if_empty("nothing was charged and no payment was recorded")
+    finding.inconclusive_if_empty("nothing was charged and no payment was recorded")
 }
 
 fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>, finding: &mut Finding) {
@@ -108,7 +108,7 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
         let ProviderStep::PaidOut { reference } = &event.step else { continue };
         if paid_out.insert(&event.payment, (reference, event.amount_idr)).is_some() {
             let id = &event.payment.payment_id;
-            finding.unsure(format!("the refund of payment {id} was paid out twice, which is a bug in the tool"));
+            finding.mark_inconclusive(format!("the refund of payment {id} was paid out twice, which is a bug in the tool"));
         }
     }
     paid_out
@@ -175,7 +175,7 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                 continue;
             }
             if case.evidence.history_is_cut || case.mistakes.is_left_uncorrected(settled.place) {
-                finding.unsure("settled refunds have no payout in the provider's records, which are incomplete");
+                finding.mark_inconclusive("settled refunds have no payout in the provider's records, which are incomplete");
                 continue;
             }
             let id = &name.payment_id;
@@ -196,7 +196,7 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
         if by_id.get(&op.0).is_none_or(|call| was_accepted(call) != accepted && !accepted_late(call, accepted)) {
             let id = &event.payment.payment_id;
             let record = format!("the provider's record of notification {id} (accepted: {accepted})");
-            finding.unsure(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
+            finding.mark_inconclusive(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! V24: a restore loses only what it announced, and no serial is issued twice across it.
 //!
-//! All other checks run twice on such a run. They judge the surviving history in full: the kept
-//! part of the old one, then the new one (see [`Loss`]). They also judge the old cluster up to the
+//! All other checks run twice on such a run. They check the surviving history in full: the kept
+//! part of the old one, then the new one (see [`Loss`]). They also check the old cluster up to the
 //! disaster, where only violations count, because it has no final scans. This check covers what
 //! spans the two.
 
@@ -37,7 +37,7 @@ pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Clai
     lost_serials_verify_as_such(evidence, loss, &mut finding);
     lost_cursor_is_refused(&loss.restore, &mut finding);
     if loss.new_issues == 0 {
-        finding.unsure("no issue was acknowledged after the restore");
+        finding.mark_inconclusive("no issue was acknowledged after the restore");
     }
     Some(finding)
 }
@@ -59,7 +59,7 @@ fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
                     "the {cluster} cluster's audit record {kept_through} has the hash {head}, but {announced} was announced"
                 )
             }),
-            None => finding.unsure(format!("the {cluster} cluster's audit record {kept_through} was not exported")),
+            None => finding.mark_inconclusive(format!("the {cluster} cluster's audit record {kept_through} was not exported")),
         }
     }
 }
@@ -73,7 +73,7 @@ fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &Resto
         finding.violated(&[], None, || format!("the restored cluster has the old id {}", announced.cluster_id));
     }
     if log.entry(restored_at).is_none() {
-        return finding.unsure(format!("the exported log lacks the restore's entry {restored_at}"));
+        return finding.mark_inconclusive(format!("the exported log lacks the restore's entry {restored_at}"));
     }
     let is_mark = |(index, command): &(u64, LoggedCommand)| {
         let LoggedCommand::RecordRestore { old_cluster_id, .. } = command else { return false };
@@ -141,7 +141,7 @@ fn lost_issues(loss: &Loss) -> impl Iterator<Item = &LostSerials> {
 
 fn lost_serials_are_in_gaps(loss: &Loss, finding: &mut Finding) {
     if lost_issues(loss).next().is_none() {
-        finding.unsure("no acknowledged issue was lost, so none could be issued again");
+        finding.mark_inconclusive("no acknowledged issue was lost, so none could be issued again");
     }
     for lost in lost_issues(loss) {
         finding.checked += 1;
@@ -170,12 +170,14 @@ fn lost_serials_verify_as_such(evidence: &Evidence, loss: &Loss, finding: &mut F
     }
     finding.checked += verified;
     if verified == 0 {
-        finding.unsure("no lost serial was verified after the restore");
+        finding.mark_inconclusive("no lost serial was verified after the restore");
     }
 }
 
 fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
-    let Some(refusal) = &restore.lost_cursor else { return finding.unsure("no cursor from the lost history was tried") };
+    let Some(refusal) = &restore.lost_cursor else {
+        return finding.mark_inconclusive("no cursor from the lost history was tried");
+    };
     finding.checked += 1;
     let restored_at = restore.announced.restored_at_index;
     if !CURSOR_REFUSALS.contains(&refusal.reason.as_str()) || refusal.restored_at_index != Some(restored_at) {
@@ -203,7 +205,7 @@ pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
         }
         if finding.id == Invariant::Restore.id() {
             finding.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
-            old.hole.iter().for_each(|hole| finding.unsure(format!("in the old cluster: {hole}")));
+            old.hole.iter().for_each(|hole| finding.mark_inconclusive(format!("in the old cluster: {hole}")));
         }
     }
 }

@@ -112,7 +112,7 @@ pub fn serials_are_stable(case: &Case) -> Finding {
         }
     }
     one_document_per_stamp(case, &mut finding);
-    finding.unsure_if_empty("no serial was ever seen")
+    finding.inconclusive_if_empty("no serial was ever seen")
 }
 
 /// One observation of a stamp on a document.
@@ -213,7 +213,7 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
     finding.doubt(unasked, "serials may belong to calls that are missing from the history");
     check_stamped_codes(case, &mut finding);
     check_verifications(case, &mut finding);
-    finding.unsure_if_empty("no serial was ever seen")
+    finding.inconclusive_if_empty("no serial was ever seen")
 }
 
 /// The ids of the shard's calls whose batch had exceeded its budget of printed codes.
@@ -359,13 +359,13 @@ mod tests {
 
     /// Counts violations and inconclusive reasons.
     fn phantoms(evidence: &Evidence, ops: Vec<Op>) -> (u64, usize) {
-        let finding = fixtures::run_check(evidence, &fixtures::shard(ops), no_phantom_serial);
+        let finding = fixtures::run_check(evidence, &fixtures::shard_with(ops), no_phantom_serial);
         (finding.violations, finding.inconclusive.len())
     }
 
     #[test]
     fn order_claims_its_observed_serials() {
-        let claimed = fixtures::with_case(&opened(3), &fixtures::shard(vec![issue(genuine())]), claims);
+        let claimed = fixtures::with_case(&opened(3), &fixtures::shard_with(vec![issue(genuine())]), claims);
         assert_eq!(claimed, [claim((FIRST_NUMBER, FIRST_NUMBER + 3), 1, 7)]);
     }
 

@@ -69,8 +69,10 @@ impl BulkResult {
         let mut finding = Finding::of(Invariant::BulkLoad);
         finding.checked = self.issued;
         if self.issued != self.orders {
-            finding
-                .unsure(format!("{} of {} orders were issued; if time ran out, raise phases.faults", self.issued, self.orders));
+            finding.mark_inconclusive(format!(
+                "{} of {} orders were issued; if time ran out, raise phases.faults",
+                self.issued, self.orders
+            ));
         }
         if self.took_ms > self.within_ms {
             finding.missed(&[], self.to_string());

@@ -78,7 +78,7 @@ struct Steps {
 #[must_use]
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
-    let felt = Impact::of(evidence, writes);
+    let impact = Impact::of(evidence, writes);
     let healthy: BTreeMap<u32, u64> =
         timeline::windows(evidence).iter().filter_map(|window| Some((window.fault, window.healthy_ns?))).collect();
     let fired: BTreeSet<u64> = steps.values().filter_map(|steps| steps.injected_ns).collect();
@@ -95,7 +95,7 @@ pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTim
         };
         if let (Some(fired_ns), Some(_)) = (steps.injected_ns, steps.effective_ns) {
             let until_ns = fired.range(fired_ns + 1..).next().copied().unwrap_or(u64::MAX);
-            felt.fill(&mut times, fired_ns, until_ns, steps.term, healthy.get(&fault).copied());
+            impact.fill(&mut times, fired_ns, until_ns, steps.term, healthy.get(&fault).copied());
         }
         times
     };
@@ -284,7 +284,7 @@ mod tests {
 
     #[test]
     fn leader_kill_has_detection_election_and_recovery_times() {
-        let felt = times(&a_kill());
+        let impact = times(&a_kill());
         let expected = FaultTimes {
             fault: 1,
             kind: "kill-leader".into(),
@@ -299,7 +299,7 @@ mod tests {
             // The last slow response came at 1.98 s, and the search moves in steps of 0.1 s.
             recovered_after_ms: Some(1_000.0),
         };
-        assert_eq!(felt, [expected]);
+        assert_eq!(impact, [expected]);
     }
 
     #[test]
@@ -315,10 +315,10 @@ mod tests {
         let mut evidence = a_kill();
         evidence.faults.retain(|event| event.stage != FaultStage::Effective);
         evidence.faults.push(FaultEvent { node: 0, ..event(2, FaultStage::Planned, 4_000) });
-        let felt = times(&evidence);
-        assert_eq!((felt[0].injected_ms, felt[0].detected_after_ms), (Some(1_000.0), None));
-        assert_eq!((felt[1].injected_ms, felt[1].nodes.len()), (None, 0));
-        let kinds = by_kind(&felt);
+        let impact = times(&evidence);
+        assert_eq!((impact[0].injected_ms, impact[0].detected_after_ms), (Some(1_000.0), None));
+        assert_eq!((impact[1].injected_ms, impact[1].nodes.len()), (None, 0));
+        let kinds = by_kind(&impact);
         assert_eq!((kinds[0].planned, kinds[0].landed, kinds[0].detected_ms), (2, 0, None));
     }
 

@@ -21,7 +21,7 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
         if terms.len() > 1 || windows.iter().any(|other| other.overlaps(window)) {
-            finding.unsure(format!("fault {}: an election or another fault interfered", window.fault));
+            finding.mark_inconclusive(format!("fault {}: an election or another fault interfered", window.fault));
             continue;
         }
         for asked in [RequestKind::NewOrder, RequestKind::Payment] {
@@ -74,13 +74,13 @@ fn check_calls(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: Requ
             // safety.
             match (right_ns.is_empty(), lag_excuse(evidence, within)) {
                 (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
-                (true, Some(excuse)) => finding.unsure(format!("{why}; but {excuse}")),
+                (true, Some(excuse)) => finding.mark_inconclusive(format!("{why}; but {excuse}")),
                 (true, None) => finding.violated(&[call.op.into()], None, || why),
             }
         }
     }
     if !has_shown {
-        finding.unsure(format!("fault {fault}: no {what}, but none was sent early enough to require it"));
+        finding.mark_inconclusive(format!("fault {fault}: no {what}, but none was sent early enough to require it"));
     }
 }
 
@@ -126,9 +126,9 @@ mod tests {
     }
 
     /// Every disk is low from 1 s to 4 s. The bound is 2 s.
-    fn low(moments: &[CallSummary]) -> Evidence {
+    fn low(summaries: &[CallSummary]) -> Evidence {
         let facts = RunFacts { bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() }, ..RunFacts::default() };
-        Evidence { moments: moments.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
+        Evidence { moments: summaries.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
     }
 
     /// Counts checks, violations and inconclusive reasons.

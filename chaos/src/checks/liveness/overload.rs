@@ -77,14 +77,14 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
 
 fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
     let (Some(surge), Some(goodput)) = (surge(evidence), goodput(evidence)) else {
-        finding.unsure("the history does not record all phases of the run");
+        finding.mark_inconclusive("the history does not record all phases of the run");
         return;
     };
     finding.checked += 1;
     let is_shed = |call: &&CallSummary| call.asked == RequestKind::NewOrder && call.known == Known::Shed;
     let has_shed = evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
     if !has_shed {
-        finding.unsure("no order was shed, so there was no overload");
+        finding.mark_inconclusive("no order was shed, so there was no overload");
     }
     let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
     if surge_per_s < share * peak_per_s {
@@ -219,8 +219,8 @@ mod tests {
     fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
         let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
         alter(&mut evidence);
-        let (violations, unsure) = check(&evidence);
-        (violations, unsure.iter().any(|why| why.contains("; but ")))
+        let (violations, inconclusive) = check(&evidence);
+        (violations, inconclusive.iter().any(|why| why.contains("; but ")))
     }
 
     #[test]

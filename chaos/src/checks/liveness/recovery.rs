@@ -39,7 +39,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     for (at, window) in windows.iter().enumerate() {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
         let Some(healthy_ns) = window.healthy_ns else {
-            finding.unsure(format!("fault {}: a majority was never healthy again", window.fault));
+            finding.mark_inconclusive(format!("fault {}: a majority was never healthy again", window.fault));
             continue;
         };
         // A bound is checked only if it expires before the next fault and the end of the arrivals.
@@ -176,7 +176,7 @@ fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
         before(FaultStage::Injected).filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
     open.filter_map(|fired| FaultKind::named(&fired.kind)).any(|kind| {
         matches!(
-            kind.hurt(),
+            kind.effect(),
             FaultEffect::Pauses | FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors
         )
     })
@@ -211,10 +211,10 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
             continue;
         }
         if evidence.history_is_cut {
-            return finding.unsure("the history ends before a fresh write got a response");
+            return finding.mark_inconclusive("the history ends before a fresh write got a response");
         }
         if there.clone().all(|call| was_killed(evidence, call)) {
-            finding.unsure(format!("node {node} had been killed before its fresh write"));
+            finding.mark_inconclusive(format!("node {node} had been killed before its fresh write"));
             continue;
         }
         let ops: Vec<u64> = there.map(|call| call.op.into()).collect();

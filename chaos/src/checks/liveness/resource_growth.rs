@@ -83,7 +83,7 @@ fn finding() -> Finding {
 #[must_use]
 pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
     let bytes_max = evidence.facts.bounds.memory_bytes?;
-    let mut finding = finding().unsure_if_empty("no node's memory was sampled");
+    let mut finding = finding().inconclusive_if_empty("no node's memory was sampled");
     for (node, samples) in &evidence.footprints {
         finding.checked += samples.len() as u64;
         if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes_max).max().filter(|most| *most > bytes_max) {
@@ -109,7 +109,7 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
         }
     }
     for unseen in Resource::ALL.into_iter().filter(|resource| growths.iter().all(|growth| growth.resource != *resource)) {
-        finding.unsure(format!("{}: no node was sampled for long enough without a restart", unseen.name()));
+        finding.mark_inconclusive(format!("{}: no node was sampled for long enough without a restart", unseen.name()));
     }
     Some(finding)
 }
@@ -197,13 +197,13 @@ mod tests {
 
     #[test]
     fn each_leak_is_named() {
-        for (found, told) in [
+        for (found, expected) in [
             (check(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
             (check(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 file descriptors"),
             (check(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
             (check(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger per order"),
         ] {
-            assert!(found.violations == 1 && found.shown[0].text.ends_with(told), "{found:?}");
+            assert!(found.violations == 1 && found.shown[0].text.ends_with(expected), "{found:?}");
         }
     }
 

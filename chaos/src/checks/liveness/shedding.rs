@@ -84,11 +84,11 @@ fn check_shed_metrics(evidence: &Evidence, finding: &mut Finding) {
 struct AdmittedOrders<'a>(Vec<&'a CallSummary>);
 
 impl<'a> AdmittedOrders<'a> {
-    fn of(moments: &'a [CallSummary]) -> Self {
+    fn of(summaries: &'a [CallSummary]) -> Self {
         let is_admitted = |call: &&CallSummary| {
             call.asked == RequestKind::NewOrder && !call.in_batch && matches!(call.known, Known::Executed | Known::Replayed)
         };
-        let mut orders: Vec<&CallSummary> = moments.iter().filter(is_admitted).collect();
+        let mut orders: Vec<&CallSummary> = summaries.iter().filter(is_admitted).collect();
         orders.sort_unstable_by_key(|order| (order.node, order.invoked_ns, order.ended_ns, order.op));
         Self(orders)
     }

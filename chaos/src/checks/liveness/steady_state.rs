@@ -37,7 +37,7 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
     };
     let is_healed = |fault: u32, node: u16| at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node));
     if let Some(open) = at(FaultStage::Injected).find(|event| !is_healed(event.fault, event.node)) {
-        finding.unsure(format!("fault {} was never healed at node {}", open.fault, open.node));
+        finding.mark_inconclusive(format!("fault {} was never healed at node {}", open.fault, open.node));
         return finding;
     }
     let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);

@@ -116,7 +116,7 @@ impl Window {
 pub fn windows(evidence: &Evidence) -> Vec<Window> {
     let mut windows: BTreeMap<u32, Window> = BTreeMap::new();
     let mut hit: BTreeSet<(u32, u16)> = BTreeSet::new();
-    let mut landed: BTreeSet<u32> = BTreeSet::new();
+    let mut effective: BTreeSet<u32> = BTreeSet::new();
     for event in &evidence.faults {
         match event.stage {
             FaultStage::Injected => {
@@ -137,10 +137,10 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                 window.targets += usize::from(hit.insert((event.fault, event.node)));
             }
             FaultStage::Effective => {
-                landed.insert(event.fault);
+                effective.insert(event.fault);
                 // These faults are armed first, and fire only when they take effect.
                 let is_triggered = FaultKind::named(&event.kind)
-                    .is_some_and(|kind| matches!(kind.hurt(), FaultEffect::Crashes | FaultEffect::FillsDisks));
+                    .is_some_and(|kind| matches!(kind.effect(), FaultEffect::Crashes | FaultEffect::FillsDisks));
                 if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_triggered) {
                     window.fired_ns = event.at_ns;
                 }
@@ -154,7 +154,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
         }
     }
     let health = Health::of(evidence);
-    let windows = windows.into_values().filter(|window| landed.contains(&window.fault));
+    let windows = windows.into_values().filter(|window| effective.contains(&window.fault));
     let mut windows: Vec<Window> =
         windows.map(|window| Window { healthy_ns: health.from(window.fired_ns), ..window }).collect();
     windows.sort_by_key(|window| window.fired_ns);
@@ -445,17 +445,17 @@ mod tests {
     #[test]
     fn last_new_order_ends_the_arrivals() {
         use crate::checks::fixtures::{call, pay, place, unknown};
-        let moment = |at_ns, purpose, request| {
+        let summary = |at_ns, purpose, request| {
             let mut op = call(1, [at_ns, at_ns], request, unknown());
             op.invoke.purpose = purpose;
             CallSummary::of(&op)
         };
-        let moments = vec![
-            moment(10, Purpose::Traffic, place(3)),
-            moment(20, Purpose::Retry, place(3)),
-            moment(30, Purpose::Traffic, pay("one")),
+        let summaries = vec![
+            summary(10, Purpose::Traffic, place(3)),
+            summary(20, Purpose::Retry, place(3)),
+            summary(30, Purpose::Traffic, pay("one")),
         ];
-        assert_eq!(arrivals_end(&Evidence { moments, ..Evidence::default() }), 10);
+        assert_eq!(arrivals_end(&Evidence { moments: summaries, ..Evidence::default() }), 10);
         assert_eq!(arrivals_end(&Evidence::default()), 0);
     }
 

@@ -219,7 +219,7 @@ mod tests {
             "the refund of payment three",
             "the refund of payment two",
         ];
-        let told: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
-        assert_eq!(told, names.map(|name| format!("node 2: {name} is in the log, but not in the scan")));
+        let messages: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
+        assert_eq!(messages, names.map(|name| format!("node 2: {name} is in the log, but not in the scan")));
     }
 }

@@ -23,7 +23,7 @@ impl WatchCheck {
         let finding = Finding::of(Invariant::WatchStream);
         let mut watch = Self { stream: None, next: None, finding, unreadable: None };
         match DelimitedReader::open(path) {
-            Ok(told) => watch.stream = Some(told),
+            Ok(received) => watch.stream = Some(received),
             Err(cause) => watch.unreadable = Some(format!("events.bin: {cause}")),
         }
         watch.step();
@@ -55,13 +55,13 @@ impl WatchCheck {
         let index = executed.log_index;
         let expected = events(executed);
         self.finding.checked += u64::from(!expected.is_empty());
-        while let Some(early) = self.step_if(|told| told.log_index < index) {
+        while let Some(early) = self.step_if(|received| received.log_index < index) {
             let text = || "the stream delivered an entry that is repeated, out of order or has no events".into();
             self.finding.violated(&[], Some(early.log_index), text);
         }
-        let told = self.step_if(|told| told.log_index == index);
-        let is_same = told.as_ref().is_some_and(|told| (told.term, &told.events) == (executed.term, &expected));
-        let fault = match (expected.is_empty(), told) {
+        let received = self.step_if(|received| received.log_index == index);
+        let is_same = received.as_ref().is_some_and(|received| (received.term, &received.events) == (executed.term, &expected));
+        let fault = match (expected.is_empty(), received) {
             (true, None) => return,
             (false, Some(_)) if is_same => return,
             (false, Some(_)) => "the stream's events for the entry differ from the log's",
@@ -76,13 +76,13 @@ impl WatchCheck {
         while self.step().is_some() {}
         if let Some(cause) = self.unreadable {
             let mut unknown = Finding::of(Invariant::WatchStream);
-            unknown.unsure(cause);
+            unknown.mark_inconclusive(cause);
             return unknown;
         }
         if let Some(hole) = &log.hole {
-            self.finding.unsure(hole.clone());
+            self.finding.mark_inconclusive(hole.clone());
         }
-        self.finding.unsure_if_empty("the log has no events")
+        self.finding.inconclusive_if_empty("the log has no events")
     }
 }
 

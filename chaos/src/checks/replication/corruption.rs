@@ -56,7 +56,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
         match (damaged.iter().find(is_then), code, signal) {
             (Some(_), Some(CORRUPT), _) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
-                finding.unsure(format!("fault {number}: node {node} was killed before it could report the corruption"));
+                finding
+                    .mark_inconclusive(format!("fault {number}: node {node} was killed before it could report the corruption"));
             }
             (Some((number, ..)), ..) => {
                 let how = code.map_or_else(|| format!("signal {}", signal.unwrap_or(0)), |code| format!("exit code {code}"));
@@ -95,8 +96,8 @@ pub fn proved_by_exits(evidence: &Evidence) -> Finding {
 fn may_be_teardown(event: &ProcessEvent, damaged: &[FaultPeriod], mistaken: &[FaultPeriod]) -> bool {
     let is_cut_short =
         |(_, node, times): &FaultPeriod| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
-    let was_told_to = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
-    (was_told_to && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
+    let was_stopped = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
+    (was_stopped && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
 /// The exit of the process that the fault hit, or the start of the next process if it exited before
@@ -170,8 +171,8 @@ fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, 
 /// own.
 type FaultPeriod = (u32, u16, RangeInclusive<u64>);
 
-fn fault_periods(evidence: &Evidence, hurt: FaultEffect) -> Vec<FaultPeriod> {
-    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == hurt);
+fn fault_periods(evidence: &Evidence, effect: FaultEffect) -> Vec<FaultPeriod> {
+    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.effect() == effect);
     let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
     let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
     begun

@@ -27,7 +27,7 @@ pub(crate) struct Losses(Vec<Loss>);
 impl Losses {
     /// Includes only losses after which the node was started again.
     pub(crate) fn of(evidence: &Evidence) -> Self {
-        let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == FaultEffect::LosesDisks);
+        let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.effect() == FaultEffect::LosesDisks);
         let steps = |stage| evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind));
         let losses = steps(FaultStage::Injected).filter_map(|lost| {
             let is_start = |step| matches!(step, ProcessStep::Started { .. });
@@ -56,7 +56,7 @@ pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
         let until_ns = next.map(|other| other.lost_ns).min().unwrap_or(u64::MAX);
         let before = || evidence.statuses.iter().filter(|sample| sample.at_ns < loss.started_ns);
         let Some(old) = before().rfind(|sample| sample.node == loss.node).map(StatusSample::member) else {
-            finding.unsure(format!(
+            finding.mark_inconclusive(format!(
                 "fault {}: the member id of node {} before it lost its disk is unknown",
                 loss.fault, loss.node
             ));
@@ -106,7 +106,7 @@ fn rejoins_as_new_member(
     match its_own.last() {
         Some(last) if last.role.has_vote() => {}
         _ if evidence.history_is_cut => {
-            finding.unsure(format!("fault {fault}: the history ends before node {node} was a voter again"));
+            finding.mark_inconclusive(format!("fault {fault}: the history ends before node {node} was a voter again"));
         }
         last => {
             let role = last.map_or("unresponsive", |last| last.role.name());
@@ -201,7 +201,7 @@ mod tests {
             its_own
         };
         let voted = StatusSample { voted_for: 1, ..status(160, 3, NodeRole::Uninitialized, 6) };
-        for (its_own, told) in [
+        for (its_own, expected) in [
             (with(0, status(160, 3, NodeRole::Follower, 5)), "is a follower as member 3 again"),
             (with(0, voted), "with a vote for 1"),
             (with(2, status(320, 1, NodeRole::Learner, 5)), "is a learner as member 1 again"),
@@ -210,8 +210,8 @@ mod tests {
             (Vec::new(), "its final state is unresponsive"),
         ] {
             let finding = wiped_nodes_rejoin(&lost(&its_own, &[]));
-            assert_eq!(finding.violations, 1, "{told}: {:?}", finding.shown);
-            assert!(finding.shown[0].text.contains(told), "{told}: {:?}", finding.shown);
+            assert_eq!(finding.violations, 1, "{expected}: {:?}", finding.shown);
+            assert!(finding.shown[0].text.contains(expected), "{expected}: {:?}", finding.shown);
         }
     }
 

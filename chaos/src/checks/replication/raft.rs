@@ -50,7 +50,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
         }
     }
     if evidence.statuses.is_empty() {
-        finding.unsure("there was nothing to check: no node was sampled");
+        finding.mark_inconclusive("there was nothing to check: no node was sampled");
     }
     finding
 }

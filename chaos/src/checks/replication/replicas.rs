@@ -30,7 +30,7 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
     let (is_live, final_index) = (evidence.facts.live.is_some(), evidence.final_index());
     for node in &evidence.facts.nodes {
         let Some(scan) = evidence.scans.get(node) else {
-            finding.unsure(format!("node {node} was not scanned"));
+            finding.mark_inconclusive(format!("node {node} was not scanned"));
             continue;
         };
         finding.checked += 1;
@@ -52,7 +52,7 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
     }
     let alone: Vec<u16> = evidence.facts.nodes.iter().copied().filter(|node| !compared.contains(node)).collect();
     if !alone.is_empty() && evidence.facts.nodes.len() > 1 {
-        finding.unsure(format!("no digest of nodes {alone:?} could be compared with another node's"));
+        finding.mark_inconclusive(format!("no digest of nodes {alone:?} could be compared with another node's"));
     }
     no_digest_is_skipped(evidence, &mut finding);
     finding

@@ -145,7 +145,7 @@ mod tests {
     fn each_result_affects_exactly_one_verdict() {
         assert_eq!(both(|_| ()), (Ruling::Held, Objectives::Met));
         assert_eq!(both(|finding| finding.violated(&[], None, String::new)), (Ruling::Violated, Objectives::Met));
-        assert_eq!(both(|finding| finding.unsure("a gap")), (Ruling::Inconclusive, Objectives::Met));
+        assert_eq!(both(|finding| finding.mark_inconclusive("a gap")), (Ruling::Inconclusive, Objectives::Met));
         assert_eq!(both(|finding| finding.missed(&[], "slow".into())), (Ruling::Held, Objectives::Missed));
         assert_eq!(both(|finding| finding.unmeasured("too few")), (Ruling::Held, Objectives::Inconclusive));
     }

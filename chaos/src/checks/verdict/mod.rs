@@ -244,18 +244,18 @@ impl Verdict {
         evidence: &Evidence,
         replay: &Replay,
         writes: &[Acknowledged],
-        of_lots: ShardResults,
+        shard_results: ShardResults,
         invariants: Vec<Finding>,
-        judging_ms: CheckDurations,
+        durations: CheckDurations,
     ) -> Self {
         let facts = &evidence.facts;
         let traffic = traffic(evidence);
         let traffic_s = traffic.as_ref().map_or(0.0, |traffic| seconds(traffic.end.saturating_sub(traffic.start)));
-        let issues = &of_lots.issued_ns;
+        let issues = &shard_results.issued_ns;
         let issued_in_traffic = traffic.as_ref().map_or(0, |traffic| issues.iter().filter(|at| traffic.contains(at)).count());
         let orders_issued = issues.len() as u64;
         let leader_kills = timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
-        let failures_2024 = failures_2024(evidence, replay, writes, of_lots.failures, &invariants);
+        let failures_2024 = failures_2024(evidence, replay, writes, shard_results.failures, &invariants);
         let findings = all_findings(&invariants, &failures_2024);
         Self {
             schema: VERDICT_SCHEMA,
@@ -268,9 +268,9 @@ impl Verdict {
             narrowed: narrowed(evidence, &invariants),
             orders_issued,
             orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
-            payments_recovered: facts.reconciliations.as_ref().map(|_| of_lots.payments_recovered),
+            payments_recovered: facts.reconciliations.as_ref().map(|_| shard_results.payments_recovered),
             sizing: facts.sizing,
-            bulk: of_lots.bulk.result(evidence),
+            bulk: shard_results.bulk.result(evidence),
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),
@@ -287,8 +287,8 @@ impl Verdict {
             availability: traffic.and_then(|traffic| availability(evidence, writes, &traffic)),
             traffic_s: tenths(traffic_s),
             run_s: Some(tenths(seconds(evidence.last_ns))),
-            judged_in_ms: judging_ms.reading + judging_ms.replaying + judging_ms.lots + judging_ms.whole,
-            judging_ms,
+            judged_in_ms: durations.reading + durations.replaying + durations.lots + durations.whole,
+            judging_ms: durations,
             command: facts.command.clone(),
             versions: facts.versions.clone(),
         }
@@ -379,11 +379,11 @@ fn seconds(ns: u64) -> f64 {
 mod tests {
     use super::*;
 
-    fn finding(violations: u64, unsure: bool) -> Finding {
+    fn finding(violations: u64, inconclusive: bool) -> Finding {
         let mut finding = Finding::new("V1", "");
         finding.violations = violations;
-        if unsure {
-            finding.unsure("why");
+        if inconclusive {
+            finding.mark_inconclusive("why");
         }
         finding
     }
@@ -397,7 +397,7 @@ mod tests {
     }
     #[test]
     fn failure_of_2024_counts_like_an_invariant() {
-        let judged = |violations, unsure: &[&str]| {
+        let ruling = |violations, inconclusive: &[&str]| {
             let failure = Failure2024 {
                 name: "paid-twice".into(),
                 what: String::new(),
@@ -405,13 +405,13 @@ mod tests {
                 checked: 1,
                 violations,
                 shown: Vec::new(),
-                inconclusive: unsure.iter().map(|why| (*why).to_owned()).collect(),
+                inconclusive: inconclusive.iter().map(|why| (*why).to_owned()).collect(),
                 objectives: crate::checks::ObjectiveResults::default(),
             };
             overall_ruling(&all_findings(&[finding(0, false)], &[failure]))
         };
-        assert_eq!(judged(0, &[]), Ruling::Held);
-        assert_eq!(judged(0, &["never tried"]), Ruling::Inconclusive);
-        assert_eq!(judged(1, &[]), Ruling::Violated);
+        assert_eq!(ruling(0, &[]), Ruling::Held);
+        assert_eq!(ruling(0, &["never tried"]), Ruling::Inconclusive);
+        assert_eq!(ruling(1, &[]), Ruling::Violated);
     }
 }

@@ -51,7 +51,7 @@ pub(super) const fn is_about_payment(request: &Request) -> bool {
 }
 
 impl Rest {
-    pub(super) fn new(NodeAddress { client, door, .. }: &NodeAddress) -> Self {
+    pub(super) fn new(NodeAddress { client, door: dialer, .. }: &NodeAddress) -> Self {
         // Each attempt is one call in the history, so the pool must not retry it.
         let pool = |role| {
             legacy::Client::builder(TokioExecutor::new())
@@ -59,9 +59,14 @@ impl Rest {
                 .pool_timer(TokioTimer::new())
                 .pool_idle_timeout(limits::REST_IDLE_TIMEOUT)
                 .pool_max_idle_per_host(limits::REST_CALLS_IN_FLIGHT_MAX as usize)
-                .build(Connector(door.in_role(role).for_http1()))
+                .build(Connector(dialer.in_role(role).for_http1()))
         };
-        Self { address: client.clone(), portal: pool(Role::Portal), clerk: pool(Role::Clerk), external: door.external.clone() }
+        Self {
+            address: client.clone(),
+            portal: pool(Role::Portal),
+            clerk: pool(Role::Clerk),
+            external: dialer.external.clone(),
+        }
     }
 
     /// Sends the request once.

@@ -38,8 +38,8 @@ fn http(status: u16, content_type: &str, body: &dyn Display) -> String {
     format!("HTTP/1.1 {status} \r\ncontent-type: {content_type}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
 }
 
-fn address(port: u16, door: Dialer) -> NodeAddress {
-    NodeAddress { node: 1, client: format!("127.0.0.1:{port}"), admin: String::new(), webhook: String::new(), door }
+fn address(port: u16, dialer: Dialer) -> NodeAddress {
+    NodeAddress { node: 1, client: format!("127.0.0.1:{port}"), admin: String::new(), webhook: String::new(), door: dialer }
 }
 
 async fn outcome(request: &Request, response: String) -> Result<Outcome, Malformed> {

@@ -125,9 +125,9 @@ impl Health {
             let flagged =
                 flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, what)| format!("node {} {what}", status.node_id));
             // A note on timing is advice on the configuration, not a failure.
-            let told = status.problems.iter().filter(|problem| problem.cause != "timing");
-            let told = told.map(|problem| format!("node {}: {}", status.node_id, problem.description));
-            flagged.chain(told)
+            let reported = status.problems.iter().filter(|problem| problem.cause != "timing");
+            let reported = reported.map(|problem| format!("node {}: {}", status.node_id, problem.description));
+            flagged.chain(reported)
         });
         let leaders = self.statuses.iter().filter(|status| status.role() == NodeRole::Leader);
         let followers = leaders.flat_map(|leader| &leader.members);

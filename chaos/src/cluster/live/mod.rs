@@ -32,7 +32,7 @@ const DRILL_IDS: Range<u64> = 1 << 32..1 << 53;
 const LEVEL_MIN: u32 = 1;
 
 /// The ledger of one live drill.
-pub(super) struct DrillLedger {
+pub(crate) struct DrillLedger {
     pub(super) facts: LiveFacts,
     /// The secret of the drill's own webhook routes.
     pub(super) gateways: GatewaySecrets,

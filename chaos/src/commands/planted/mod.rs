@@ -16,10 +16,10 @@ use crate::checks::invariant::Invariant::{
     DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect,
     Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
-use crate::checks::verdict::Exit;
+use crate::checks::verdict::{Exit, FailOn};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::run;
-use crate::run::drill::drill;
+use crate::run::drill::drill_watching;
 use crate::run::interrupt::Interrupt;
 use crate::run::outcome::RunResult;
 use crate::run::progress::ProgressMode;
@@ -214,14 +214,14 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for seed in 1..=options.clean_runs {
         let index = usize::try_from(seed - 1).unwrap_or_default();
         let scenario = CLEAN_SCENARIOS[index % CLEAN_SCENARIOS.len()];
-        let judgement = one_run(scenario, seed, &options.sound, interrupt)?;
-        if judgement.exit == Exit::Interrupted {
+        let result = one_run(scenario, seed, &options.sound, interrupt)?;
+        if result.exit == Exit::Interrupted {
             return Ok(Exit::Interrupted);
         }
-        let held = judgement.exit == Exit::Held;
+        let held = result.exit == Exit::Held;
         say!("sound build  {scenario:<22} seed {seed:<3} {}", if held { "held" } else { "NOT HELD" });
         if !held {
-            say!("             {}", judgement.summary());
+            say!("             {}", result.summary());
         }
         all_well &= held;
     }
@@ -244,21 +244,21 @@ fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrup
     let start = Instant::now();
     let mut last = None;
     for seed in (first_seed..).take(usize::try_from(options.seeds).unwrap_or(usize::MAX)) {
-        let judgement = one_run(bug.scenario, seed, &binaries, interrupt)?;
-        if judgement.exit == Exit::Interrupted {
+        let result = one_run(bug.scenario, seed, &binaries, interrupt)?;
+        if result.exit == Exit::Interrupted {
             return Ok(SearchResult::Interrupted);
         }
-        let named: Vec<&str> = judgement.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
-        if judgement.exit == Exit::Violated && !named.is_empty() {
+        let named: Vec<&str> = result.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
+        if result.exit == Exit::Violated && !named.is_empty() {
             let (names, seconds) = (named.join(" "), start.elapsed().as_secs());
             say!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
             return Ok(SearchResult::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
         }
-        last = Some(judgement);
+        last = Some(result);
     }
     say!("planted bug {:<2} NOT FOUND in {} seeds of {}: {}", bug.number, options.seeds, bug.scenario, bug.what);
-    if let Some(judgement) = last {
-        say!("             last run: {}", judgement.summary());
+    if let Some(result) = last {
+        say!("             last run: {}", result.summary());
     }
     Ok(SearchResult::Missed)
 }
@@ -271,11 +271,11 @@ fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt
     let nodes = Nodes::Started(binaries.clone());
     let options =
         run::Options { scenario: loaded, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
-    match drill(&options, interrupt) {
-        Ok((folder, judgement)) => {
+    match drill_watching(None, FailOn::Any, &options, interrupt) {
+        Ok((folder, result)) => {
             // The nodes' data from dozens of runs would fill the disk.
             remove_data(&folder)?;
-            Ok(judgement)
+            Ok(result)
         }
         // A bug may keep the cluster from forming. The caller reports that and tries the next seed.
         Err(error) => Ok(RunResult::of_failure(&error)),

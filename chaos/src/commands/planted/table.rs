@@ -45,9 +45,9 @@ impl Row {
 
 /// Updates the table between the file's markers. Rows of bugs that were not looked for are kept.
 pub(super) fn write(file: &Path, rows: &[Row]) -> anyhow::Result<()> {
-    let told = || file.display().to_string();
-    let text = std::fs::read_to_string(file).with_context(told)?;
-    std::fs::write(file, replaced(&text, rows).with_context(told)?).with_context(told)
+    let file_name = || file.display().to_string();
+    let text = std::fs::read_to_string(file).with_context(file_name)?;
+    std::fs::write(file, replaced(&text, rows).with_context(file_name)?).with_context(file_name)
 }
 
 fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {

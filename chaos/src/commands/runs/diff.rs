@@ -47,8 +47,8 @@ pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
             comparison.same += 1;
             continue;
         }
-        let figures = a.as_f64().zip(b.as_f64()).filter(|(a, _)| fact.is_measurement && *a > 0.0);
-        let ratio = figures.map(|(a, b)| (b / a * 100.0).round() / 100.0);
+        let values = a.as_f64().zip(b.as_f64()).filter(|(a, _)| fact.is_measurement && *a > 0.0);
+        let ratio = values.map(|(a, b)| (b / a * 100.0).round() / 100.0);
         comparison.differences.push(Difference { what: fact.what.clone(), a, b, ratio });
     }
     comparison
@@ -108,7 +108,7 @@ fn state(finding: &Finding) -> String {
 
 fn measurements(verdict: &Verdict) -> Vec<Fact> {
     let latency = verdict.latency_ms;
-    let mut figures = vec![
+    let mut facts = vec![
         Fact::measurement("orders/s", verdict.orders_per_s),
         Fact::measurement("measured capacity, orders/s", verdict.sizing.map(|sizing| sizing.capacity_per_s)),
         Fact::measurement("latency p50, ms", latency.map(|latency| latency.p50)),
@@ -121,13 +121,13 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
         Fact::measurement("duration, s", verdict.run_s),
     ];
     for kind in by_kind(&verdict.fault_times) {
-        figures.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));
+        facts.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));
         for (what, spread) in [("detected", kind.detected_ms), ("writes", kind.writes_ms), ("recovered", kind.recovered_ms)] {
-            figures.push(Fact::measurement(format!("{} {what} p50, ms", kind.kind), spread.map(|spread| spread.p50)));
-            figures.push(Fact::measurement(format!("{} {what} max, ms", kind.kind), spread.map(|spread| spread.max)));
+            facts.push(Fact::measurement(format!("{} {what} p50, ms", kind.kind), spread.map(|spread| spread.p50)));
+            facts.push(Fact::measurement(format!("{} {what} max, ms", kind.kind), spread.map(|spread| spread.max)));
         }
     }
-    figures
+    facts
 }
 
 #[must_use]

@@ -47,15 +47,15 @@ pub fn render(runs: &[PastRun], format: Format) -> String {
 }
 
 fn row(run: &PastRun) -> Vec<String> {
-    let figure = |of: &dyn Fn(&Verdict) -> String| run.verdict.as_ref().map_or("-".into(), of);
+    let cell = |of: &dyn Fn(&Verdict) -> String| run.verdict.as_ref().map_or("-".into(), of);
     vec![
         wall_time(run.facts.started_at_ms),
         run.facts.scenario.clone(),
         run.facts.seed.to_string(),
         run.headline(),
         run.facts.exit.map_or("-".into(), |exit| exit.to_string()),
-        figure(&|verdict| verdict.orders_per_s.to_string()),
-        figure(&|verdict| verdict.run_s.map_or("-".into(), |run_s| duration(run_s * 1_000.0))),
+        cell(&|verdict| verdict.orders_per_s.to_string()),
+        cell(&|verdict| verdict.run_s.map_or("-".into(), |run_s| duration(run_s * 1_000.0))),
         run.name(),
     ]
 }

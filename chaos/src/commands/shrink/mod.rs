@@ -315,7 +315,7 @@ mod tests {
         let file = folder.path().join(FILE);
         let of = |tally| report_result(&failed(), &Found::Nothing, tally, &planted(), &file);
         let failure = || Some(anyhow!("no node program"));
-        let tally = |judged, failure, stopped| Tally { runs: 3, checked: judged, failure, stopped, ..Tally::default() };
+        let tally = |checked, failure, stopped| Tally { runs: 3, checked, failure, stopped, ..Tally::default() };
         assert_eq!(of(tally(3, None, None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, failure(), None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, None, Some(Stopped::Interrupted))).unwrap(), Exit::Interrupted);

@@ -140,7 +140,7 @@ mod tests {
             let all: Vec<usize> = (0..pieces.len()).collect();
             let kept = Scenario::parse(&to_toml(&pieces.keep(&all)).unwrap()).unwrap();
             let again = plan(&kept, 8);
-            let moments = |plan: &Plan| -> Vec<(u32, FaultKind, u64, u64, Parameters)> {
+            let timings = |plan: &Plan| -> Vec<(u32, FaultKind, u64, u64, Parameters)> {
                 let when = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());
                 plan.faults
                     .iter()
@@ -148,7 +148,7 @@ mod tests {
                     .map(|one| (one.number, one.kind, one.at_ms, one.lasts_ms, one.parameters))
                     .collect()
             };
-            assert_eq!(moments(&again), moments(&planned), "{name}");
+            assert_eq!(timings(&again), timings(&planned), "{name}");
             let choices = |plan: &Plan| plan.faults.iter().map(|one| one.choice).collect::<Vec<_>>();
             assert_eq!(choices(&again), choices(&planned), "{name}: another follower, another file");
         }

@@ -9,10 +9,10 @@ use anyhow::Context;
 use super::search::{Trial, repeated};
 use super::to_toml;
 use crate::checks::Finding;
-use crate::checks::verdict::{Exit, Verdict};
+use crate::checks::verdict::{Exit, FailOn, Verdict};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::run;
-use crate::run::drill::drill;
+use crate::run::drill::drill_watching;
 use crate::run::interrupt::Interrupt;
 use crate::run::outcome::RunResult;
 use crate::run::progress::ProgressMode;
@@ -89,24 +89,24 @@ impl Trials<'_> {
         }
         self.tally.runs += 1;
         let start = Instant::now();
-        let judgement = self.drill(scenario, nth).unwrap_or_else(|error| {
-            let judgement = RunResult::of_failure(&error);
+        let result = self.drill(scenario, nth).unwrap_or_else(|error| {
+            let result = RunResult::of_failure(&error);
             self.tally.failure = Some(error);
-            judgement
+            result
         });
-        let (trial, told) = self.classify(scenario, nth, &judgement);
-        say!("  run {nth} of {}: {told} ({} s)", self.repeats, start.elapsed().as_secs());
+        let (trial, summary) = self.classify(scenario, nth, &result);
+        say!("  run {nth} of {}: {summary} ({} s)", self.repeats, start.elapsed().as_secs());
         trial
     }
 
-    fn classify(&mut self, scenario: &Scenario, runs: u32, judgement: &RunResult) -> (Trial, String) {
-        let violated = || judgement.violated.join(" ");
-        self.tally.checked += u32::from(judgement.verdict.is_some());
-        let ruled = match judgement.exit {
-            Exit::Violated if judgement.violated.iter().any(|id| self.to_reproduce.contains(id)) => {
-                let violated = judgement.violated.clone();
+    fn classify(&mut self, scenario: &Scenario, runs: u32, result: &RunResult) -> (Trial, String) {
+        let violated = || result.violated.join(" ");
+        self.tally.checked += u32::from(result.verdict.is_some());
+        let ruled = match result.exit {
+            Exit::Violated if result.violated.iter().any(|id| self.to_reproduce.contains(id)) => {
+                let violated = result.violated.clone();
                 self.tally.smallest = Some(Smallest { scenario: scenario.clone(), runs, violated });
-                (Trial::Fails, format!("fails: {}", judgement.violated.join(" ")))
+                (Trial::Fails, format!("fails: {}", result.violated.join(" ")))
             }
             Exit::Violated => (Trial::Holds, format!("different failure: {}", violated())),
             Exit::Interrupted => {
@@ -115,12 +115,12 @@ impl Trials<'_> {
             }
             Exit::Residue => {
                 self.tally.stopped = Some(Stopped::Residue);
-                (Trial::Untried, judgement.summary())
+                (Trial::Untried, result.summary())
             }
             Exit::Held => (Trial::Holds, "held".to_owned()),
-            _ => (Trial::Holds, format!("no failure: {}", judgement.summary())),
+            _ => (Trial::Holds, format!("no failure: {}", result.summary())),
         };
-        let findings = judgement.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
+        let findings = result.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
         self.tally.unchecked += u32::from(matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings));
         ruled
     }
@@ -135,10 +135,10 @@ impl Trials<'_> {
         let nodes = Nodes::Started(self.binaries.clone());
         let options =
             run::Options { scenario, text, seed, out: Some(out), nodes, live: ProgressMode::Nothing, metrics: None, command };
-        let (folder, judgement) = drill(&options, self.interrupt)?;
+        let (folder, result) = drill_watching(None, FailOn::Any, &options, self.interrupt)?;
         // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
-        Ok(judgement)
+        Ok(result)
     }
 }
 
@@ -183,9 +183,9 @@ mod tests {
         ] {
             let mut trials = trials(&binaries, &interrupt, 100);
             let violated = violated.split_whitespace().map(str::to_owned).collect();
-            let judgement = RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
-            let (trial, told) = trials.classify(&scenario, 2, &judgement);
-            assert_eq!((trial, trials.tally.stopped), (expected, stopped), "{exit:?}: {told}");
+            let result = RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
+            let (trial, summary) = trials.classify(&scenario, 2, &result);
+            assert_eq!((trial, trials.tally.stopped), (expected, stopped), "{exit:?}: {summary}");
             assert_eq!(trials.tally.smallest.is_some(), expected == Trial::Fails);
         }
     }
@@ -207,7 +207,7 @@ mod tests {
         let named = ["V1".to_owned(), "V11".to_owned()].into();
         let mut findings = [Finding::new("V1", ""), Finding::new("V11", "")];
         assert!(are_conclusive(&named, &findings) && !are_conclusive(&named, &findings[..1]));
-        findings[1].unsure("the log has a hole");
+        findings[1].mark_inconclusive("the log has a hole");
         assert!(!are_conclusive(&named, &findings));
     }
 

@@ -89,9 +89,9 @@ impl LinkMatrix {
     }
 
     async fn until(&self, is_so: impl Fn(&BTreeMap<Direction, LinkState>) -> bool) {
-        let mut passages = self.states.subscribe();
+        let mut link_states = self.states.subscribe();
         // The sender lives as long as this does.
-        let _is_so = passages.wait_for(|all| is_so(all)).await;
+        let _is_so = link_states.wait_for(|all| is_so(all)).await;
     }
 
     pub(super) fn record(&self, direction: Direction, hit: LinkEffect) {
@@ -100,11 +100,11 @@ impl LinkMatrix {
 }
 
 impl LinkControl for LinkMatrix {
-    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()> {
+    fn set(&self, directions: &[Direction], link_state: LinkState) -> anyhow::Result<()> {
         for counts in directions.iter().map(|direction| &self.hits[direction]) {
             counts.iter().for_each(|count| count.store(0, Ordering::Relaxed));
         }
-        self.states.send_modify(|passages| passages.extend(directions.iter().map(|direction| (*direction, passage))));
+        self.states.send_modify(|link_states| link_states.extend(directions.iter().map(|direction| (*direction, link_state))));
         Ok(())
     }
 

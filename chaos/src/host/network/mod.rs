@@ -48,7 +48,7 @@ pub type Direction = (u16, u16);
 
 /// Link control, as implemented by a back end.
 trait LinkControl: Send + Sync {
-    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()>;
+    fn set(&self, directions: &[Direction], link_state: LinkState) -> anyhow::Result<()>;
 
     /// Returns how often `hit` occurred since the direction was last set.
     fn hits(&self, direction: Direction, hit: LinkEffect) -> anyhow::Result<u64>;
@@ -58,7 +58,7 @@ pub struct Network {
     directions: Vec<Direction>,
     medium: Box<dyn LinkControl>,
     /// The last state set for each direction. A direction that was never set is free.
-    passages: Mutex<BTreeMap<Direction, LinkState>>,
+    link_states: Mutex<BTreeMap<Direction, LinkState>>,
     /// The address that one node dials to reach another, if it is not the other's own.
     dials: BTreeMap<Direction, SocketAddr>,
     /// Namespace of each node; empty if the nodes use the host's network.
@@ -79,8 +79,8 @@ impl Network {
         let matrix = LinkMatrix::new(&directions);
         let (dials, carriers) = proxies::start(peers, &matrix, &directions).await?;
         let namespaces = BTreeMap::new();
-        let (medium, passages) = (Box::new(matrix), Mutex::default());
-        Ok(Self { directions, medium, passages, dials, namespaces, undo: None, _forwarders: carriers })
+        let (medium, link_states) = (Box::new(matrix), Mutex::default());
+        Ok(Self { directions, medium, link_states, dials, namespaces, undo: None, _forwarders: carriers })
     }
 
     /// Creates a namespace for each node, with the tool as the switch between them. `seed`
@@ -102,7 +102,7 @@ impl Network {
         let matrix = LinkMatrix::new(&directions);
         let carriers = switch::start(ends, seed, &matrix)?;
         let (medium, dials, undo) = (Box::new(matrix), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
-        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _forwarders: carriers })
+        Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: carriers })
     }
 
     /// Creates a namespace for each node, all on one bridge and filtered by the kernel.
@@ -122,7 +122,7 @@ impl Network {
         let medium = Box::new(nftables::Rules::new(hub, namespaces.clone()));
         let (directions, dials, undo) =
             (directions(nodes.iter().copied()), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
-        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _forwarders: JoinSet::new() })
+        Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: JoinSet::new() })
     }
 
     /// Returns the address that the sender dials, if it is not the receiver's own.
@@ -139,18 +139,18 @@ impl Network {
 
     /// # Errors
     /// The system refuses.
-    pub fn set(&self, directions: impl IntoIterator<Item = Direction>, passage: LinkState) -> anyhow::Result<()> {
+    pub fn set(&self, directions: impl IntoIterator<Item = Direction>, link_state: LinkState) -> anyhow::Result<()> {
         let directions: Vec<Direction> = directions.into_iter().collect();
-        self.medium.set(&directions, passage)?;
-        let mut passages = self.passages.lock();
-        passages.extend(directions.into_iter().map(|direction| (direction, passage)));
+        self.medium.set(&directions, link_state)?;
+        let mut link_states = self.link_states.lock();
+        link_states.extend(directions.into_iter().map(|direction| (direction, link_state)));
         Ok(())
     }
 
     /// Returns the current state of every direction.
     #[must_use]
-    pub fn passages(&self) -> BTreeMap<Direction, LinkState> {
-        let set = self.passages.lock();
+    pub(crate) fn link_states(&self) -> BTreeMap<Direction, LinkState> {
+        let set = self.link_states.lock();
         self.directions.iter().map(|direction| (*direction, set.get(direction).copied().unwrap_or_default())).collect()
     }
 

@@ -46,7 +46,7 @@ impl Rules {
 
 impl LinkControl for Rules {
     /// Applies all changes for one receiver atomically.
-    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()> {
+    fn set(&self, directions: &[Direction], link_state: LinkState) -> anyhow::Result<()> {
         for (to, namespace) in &self.namespaces {
             let senders = directions.iter().filter(|(_, receiver)| receiver == to).map(|(from, _)| *from);
             let mut script = String::new();
@@ -54,7 +54,7 @@ impl LinkControl for Rules {
                 // Declare the table first, so that deleting it cannot fail.
                 let table = table(from);
                 writeln!(script, "table inet {table}\ndelete table inet {table}")?;
-                match passage {
+                match link_state {
                     LinkState::Free => {}
                     LinkState::Cut => script.push_str(&cut(from)),
                     LinkState::Reset | LinkState::Impaired(_) => bail!("the nftables back end can only cut links"),

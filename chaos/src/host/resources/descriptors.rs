@@ -79,8 +79,8 @@ mod tests {
         assert_eq!((0..limit).filter(|number| !taken.contains(number)).count(), 2);
         assert!(!are_exhausted(pid, limit).unwrap() && are_exhausted(pid, limit_to_spare(pid, 0).unwrap()).unwrap());
         lift(pid).unwrap();
-        let told = fs::read_to_string(format!("/proc/{pid}/limits")).unwrap();
-        let soft = told.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok());
+        let text = fs::read_to_string(format!("/proc/{pid}/limits")).unwrap();
+        let soft = text.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok());
         assert_eq!(soft, own().current);
         child.kill().unwrap();
         child.wait().unwrap();

@@ -63,17 +63,17 @@ pub fn descriptors(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     })
 }
 
-fn wait_for_effect(else_why: &str, is_felt: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
-    wait_for_effect_within(limits::PROBE_LIMIT_TIMEOUT, else_why, is_felt)
+fn wait_for_effect(else_why: &str, has_effect: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
+    wait_for_effect_within(limits::PROBE_LIMIT_TIMEOUT, else_why, has_effect)
 }
 
 fn wait_for_effect_within(
     timeout: Duration,
     else_why: &str,
-    mut is_felt: impl FnMut() -> anyhow::Result<bool>,
+    mut has_effect: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<()> {
     let end = Instant::now() + timeout;
-    while !is_felt()? {
+    while !has_effect()? {
         ensure!(Instant::now() < end, "{else_why}");
         sleep(POLL_INTERVAL);
     }

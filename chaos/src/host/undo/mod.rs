@@ -249,8 +249,8 @@ mod tests {
         let soon = Duration::from_millis(50);
         let error = process::kill(&ProcessIdentity::of(other.id()).unwrap(), &root, soon).unwrap_err();
         assert!(error.to_string().contains("does not appear to belong to the run"), "{error}");
-        let unsure = ProcessIdentity { started: None, ..ProcessIdentity::of(in_folder.id()).unwrap() };
-        assert!(process::kill(&unsure, &root, soon).is_ok_and(|was_there| !was_there), "another may have its number by now");
+        let ambiguous = ProcessIdentity { started: None, ..ProcessIdentity::of(in_folder.id()).unwrap() };
+        assert!(process::kill(&ambiguous, &root, soon).is_ok_and(|was_there| !was_there), "another may have its number by now");
         for undo in [Undo::Thaw { at: "/proc".into() }, Undo::Unmount { at: "/proc".into() }] {
             let error = undo.execute(&root).unwrap_err();
             assert!(error.to_string().contains("it is not in"), "{error}");

@@ -147,8 +147,8 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     frame.render_widget(table, area);
 }
 
-fn link_cell(passage: LinkState, paint: Theme) -> Span<'static> {
-    match passage {
+fn link_cell(link_state: LinkState, paint: Theme) -> Span<'static> {
+    match link_state {
         LinkState::Free => Span::styled("ok", paint.good()),
         LinkState::Cut => Span::styled("CUT", paint.bad()),
         LinkState::Reset => Span::styled("RST", paint.bad()),

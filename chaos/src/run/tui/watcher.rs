@@ -55,7 +55,7 @@ impl<'a> Watcher<'a> {
     pub(super) async fn poll(&mut self) -> Model {
         let statuses = self.run.cluster.statuses().await;
         let at = Duration::from_nanos(self.run.recorder.now_ns());
-        let links = self.run.cluster.network().map(Network::passages);
+        let links = self.run.cluster.network().map(Network::link_states);
         let on = self.run.recorder.faults().now();
         let nodes = self.rows(&statuses, links.as_ref(), &on);
         let traffic = self.traffic(at);
@@ -70,7 +70,7 @@ impl<'a> Watcher<'a> {
             links,
             faults: Faults {
                 on: describe_faults(&on, at),
-                landed: self.run.recorder.faults().landed(),
+                landed: self.run.recorder.faults().effective_count(),
                 planned: self.planned,
                 required: self.required,
             },
@@ -176,7 +176,7 @@ fn node_status(status: &GetStatusResponse, longest: u64) -> NodeStatus {
 fn is_isolated(node: u16, links: &BTreeMap<Direction, LinkState>) -> bool {
     let all_cut = |is_its: &dyn Fn(&Direction) -> bool| {
         let mut its = links.iter().filter(|(direction, _)| is_its(direction)).peekable();
-        its.peek().is_some() && its.all(|(_, passage)| matches!(passage, LinkState::Cut | LinkState::Reset))
+        its.peek().is_some() && its.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
     };
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }
@@ -188,7 +188,7 @@ fn has_healthy_majority(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, Li
     let whole: Vec<u16> = nodes.iter().filter(is_whole).map(|row| row.node).collect();
     let is_within = |(from, to): &Direction| whole.contains(from) && whole.contains(to);
     let mut within = links.into_iter().flatten().filter(|(direction, _)| is_within(direction));
-    whole.len() > nodes.len() / 2 && within.all(|(_, passage)| *passage == LinkState::Free)
+    whole.len() > nodes.len() / 2 && within.all(|(_, link_state)| *link_state == LinkState::Free)
 }
 
 /// One line for each fault, with all its targets.
@@ -227,7 +227,7 @@ mod tests {
 
     #[test]
     fn pause_kinds_pause_the_process() {
-        assert!(PAUSES.iter().all(|kind| kind.hurt() == FaultEffect::Pauses));
+        assert!(PAUSES.iter().all(|kind| kind.effect() == FaultEffect::Pauses));
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         disaster.kind != DisasterKind::LoseMajority || nodes >= 3,
         "disaster.kind: lose-majority needs a cluster of at least 3 nodes, but cluster.nodes is {nodes}"
     );
-    let changes_members = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::LosesDisks);
+    let changes_members = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks);
     ensure!(
         !(changes_members || scenario.needs_network() || scenario.faults.need_disks()),
         "disaster cannot be combined with network faults, network.back_end, disk faults or lost disks"

@@ -16,24 +16,24 @@ enum Presence {
 
 pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Parameters) -> anyhow::Result<()> {
     check_back_end(key, scenario.network.back_end, kind)?;
-    let (name, hurt) = (kind.name(), kind.hurt());
+    let (name, effect) = (kind.name(), kind.effect());
     ensure!(
-        hurt != FaultEffect::LosesDisks || !scenario.needs_network(),
+        effect != FaultEffect::LosesDisks || !scenario.needs_network(),
         "{key}: {name} cannot be combined with network faults or network.back_end, which link only the initial members"
     );
-    let always_of = |wanted: FaultEffect| if hurt == wanted { Presence::Required } else { Presence::Forbidden };
-    let delay = match hurt {
+    let always_of = |wanted: FaultEffect| if effect == wanted { Presence::Required } else { Presence::Forbidden };
+    let delay = match effect {
         FaultEffect::Slows | FaultEffect::SlowsDisks | FaultEffect::SlowsNotices => Presence::Required,
-        _ if affects_packets(hurt) => Presence::Optional,
+        _ if affects_packets(effect) => Presence::Optional,
         _ => Presence::Forbidden,
     };
-    let packets = if affects_packets(hurt) { Presence::Required } else { Presence::Forbidden };
+    let packets = if affects_packets(effect) { Presence::Required } else { Presence::Forbidden };
     for (parameter, is_given, presence) in [
         ("delay", given.delay.is_some(), delay),
         ("packets", given.packets.is_some(), packets),
         ("offset", given.offset.is_some(), always_of(FaultEffect::WrongsClocks)),
         ("point", given.point.is_some(), always_of(FaultEffect::Crashes)),
-        ("limit", given.limit.is_some(), if is_limit(hurt) { Presence::Required } else { Presence::Forbidden }),
+        ("limit", given.limit.is_some(), if is_limit(effect) { Presence::Required } else { Presence::Forbidden }),
     ] {
         match (presence, is_given) {
             (Presence::Required, false) => bail!("{key}: {name} needs a value for {parameter}"),
@@ -54,17 +54,17 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
     given.packets.map_or(Ok(()), |packets| check_packets(key, kind, &packets))
 }
 
-const fn is_limit(hurt: FaultEffect) -> bool {
-    matches!(hurt, FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors)
+const fn is_limit(effect: FaultEffect) -> bool {
+    matches!(effect, FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors)
 }
 
 fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
-    let name = match limit.hurt() {
+    let name = match limit.effect() {
         FaultEffect::LimitsCpu => "cpu",
         FaultEffect::LimitsMemory => "memory",
         _ => "descriptors",
     };
-    ensure!(limit.hurt() == kind.hurt(), "{key}: {} does not take limit.{name}", kind.name());
+    ensure!(limit.effect() == kind.effect(), "{key}: {} does not take limit.{name}", kind.name());
     let key = format!("{key}.limit.{name}");
     match limit {
         Limit::Cpu(share) => check_cpu(&key, share),
@@ -82,17 +82,17 @@ pub(super) fn check_cpu(key: &str, share: Share) -> anyhow::Result<()> {
     Ok(())
 }
 
-const fn affects_packets(hurt: FaultEffect) -> bool {
-    matches!(hurt, FaultEffect::LosesPackets | FaultEffect::CorruptsPackets)
+const fn affects_packets(effect: FaultEffect) -> bool {
+    matches!(effect, FaultEffect::LosesPackets | FaultEffect::CorruptsPackets)
 }
 
 fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
-    let (name, hurt) = (kind.name(), kind.hurt());
+    let (name, effect) = (kind.name(), kind.effect());
     let can = match back_end {
         // The switch sees packets, not connections.
-        BackEnd::Switch => hurt != FaultEffect::Resets,
-        BackEnd::Proxies => !affects_packets(hurt),
-        BackEnd::Nftables => !affects_packets(hurt) && !matches!(hurt, FaultEffect::Slows | FaultEffect::Resets),
+        BackEnd::Switch => effect != FaultEffect::Resets,
+        BackEnd::Proxies => !affects_packets(effect),
+        BackEnd::Nftables => !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets),
     };
     ensure!(can, "{key}: {name} is not supported by network.back_end {:?}", back_end.name());
     Ok(())
@@ -100,7 +100,7 @@ fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Resu
 
 fn check_packets(key: &str, kind: FaultKind, packets: &Packets) -> anyhow::Result<()> {
     let (needed, share) =
-        if kind.hurt() == FaultEffect::LosesPackets { ("loss", packets.loss) } else { ("corrupt", packets.corrupt) };
+        if kind.effect() == FaultEffect::LosesPackets { ("loss", packets.loss) } else { ("corrupt", packets.corrupt) };
     ensure!(share > Share::default(), "{key}: {} needs packets.{needed} above 0%", kind.name());
     for (name, share) in
         [("loss", packets.loss), ("reorder", packets.reorder), ("duplicate", packets.duplicate), ("corrupt", packets.corrupt)]

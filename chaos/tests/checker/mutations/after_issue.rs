@@ -35,7 +35,7 @@ fn is_settlement(outcome: &Outcome) -> bool {
 }
 
 fn is_refused_for(reason: &str) -> impl Fn(&Outcome) -> bool {
-    move |outcome| matches!(outcome, Outcome::Refused { reason: told, .. } if **told == *reason)
+    move |outcome| matches!(outcome, Outcome::Refused { reason: given, .. } if **given == *reason)
 }
 
 pub(super) fn is_page(outcome: &Outcome) -> bool {

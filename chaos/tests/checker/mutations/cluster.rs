@@ -277,10 +277,10 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
         let folder = run.write(&root.path().join("run"));
         std::fs::remove_file(folder.log()).unwrap();
         std::fs::remove_file(folder.events()).unwrap();
-        let judgement = check_run(&folder, &RunEnd::Guard("guards.no_contact".into())).unwrap();
-        assert_eq!((judgement.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
+        let result = check_run(&folder, &RunEnd::Guard("guards.no_contact".into())).unwrap();
+        assert_eq!((result.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
         if exit == Exit::Violated {
-            assert_eq!(judgement.violated, ["V19"]);
+            assert_eq!(result.violated, ["V19"]);
             assert_eq!(recheck(&folder).unwrap().findings().len(), 1, "a recheck checks nothing more");
         }
     }

@@ -91,8 +91,8 @@ fn paid_but_no_quota_unacknowledged_payment_lost() {
             Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => Some(payment.clone()),
             _ => None,
         });
-        let told: Vec<PaymentName> = payments.collect();
-        let once = told.iter().filter(|name| told.iter().filter(|other| other == name).count() == 1).nth(300).unwrap();
+        let reported: Vec<PaymentName> = payments.collect();
+        let once = reported.iter().filter(|name| reported.iter().filter(|other| other == name).count() == 1).nth(300).unwrap();
         let calls = run.records.iter().find_map(|record| match record {
             Record::Invoke(Invoke { request: request @ Request::RecordPayment { payment, .. }, purpose, .. })
                 if payment == once && *purpose != Purpose::Forged =>

@@ -127,7 +127,7 @@ fn log_exported_too_early_is_inconclusive() {
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
     for why in ["responses name a position outside the exported log", "reads have an index beyond the exported log"] {
-        assert!(v11.inconclusive.iter().any(|told| told.contains(why)), "{why}: {v11:?}");
+        assert!(v11.inconclusive.iter().any(|message| message.contains(why)), "{why}: {v11:?}");
     }
 }
 

@@ -174,7 +174,7 @@ fn v11_revoked_stamp_verifies_as_valid() {
 #[test]
 fn v21_watcher_misses_a_reversal() {
     violates(&[("V21", "differ from the log's")], |run| {
-        for entry in run.events.iter_mut().filter_map(|told| told.entry.as_mut()) {
+        for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
             entry.events.retain(|event| !matches!(event.event, Some(Event::PaymentReversed(_))));
         }
     });

@@ -3,7 +3,7 @@
 use stampede_chaos::host::undo::scan;
 
 use super::drill::Drill;
-use super::moments::KillDelays;
+use super::kill_delays::KillDelays;
 use crate::support::requires::has_disks;
 use crate::support::{node_program, shared, until, watchdog_of};
 
@@ -52,11 +52,11 @@ fn watchdog_cleans_up_after_a_kill_during_setup() {
     if !has_disks() {
         return;
     }
-    let mut moments = KillDelays::from_printed_seed();
+    let mut delays = KillDelays::from_printed_seed();
     for begun in 1..=6 {
         let mut drill = Drill::with_disks();
         drill.until("so much had begun", |drill| drill.has_begun(begun));
-        moments.wait(0..10);
+        delays.wait(0..10);
         drill.tool.kill().unwrap();
         drill.tool.wait().unwrap();
         until("the watchdog is done", || watchdog_of(&drill.run).is_none());
@@ -70,12 +70,12 @@ fn heal_cleans_up_disks() {
     if !has_disks() {
         return;
     }
-    let mut moments = KillDelays::from_printed_seed();
+    let mut delays = KillDelays::from_printed_seed();
     // Kill once while the disks are created, and twice at random times in the run.
     for after_ms in [0..500, 500..3_500, 3_500..6_000] {
         let mut drill = Drill::with_disks();
         drill.until("it had begun", |drill| drill.has_begun(1));
-        moments.wait(after_ms);
+        delays.wait(after_ms);
         drill.kill_both();
         drill.heal();
     }

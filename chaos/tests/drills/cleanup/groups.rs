@@ -5,7 +5,7 @@ use std::path::Path;
 use stampede_chaos::host::undo::scan;
 
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
-use super::moments::KillDelays;
+use super::kill_delays::KillDelays;
 use crate::support::requires::has_groups;
 use crate::support::{shared, until, watchdog_of};
 
@@ -51,7 +51,7 @@ fn heal_removes_control_groups() {
     if !has_groups() {
         return;
     }
-    let mut moments = KillDelays::from_printed_seed();
+    let mut delays = KillDelays::from_printed_seed();
     // Kill once when everything is up, and then while groups are created and nodes start.
     for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
         let mut drill = Drill::with_groups(if after_ms.is_none() { STUBBORN_NODE } else { OBEDIENT_NODE });
@@ -59,7 +59,7 @@ fn heal_removes_control_groups() {
             None => drill.until("three nodes were in their groups", Drill::is_up),
             Some(after_ms) => {
                 drill.until("it had begun", |drill| drill.has_begun(1));
-                moments.wait(after_ms);
+                delays.wait(after_ms);
             }
         }
         drill.kill_both();

@@ -8,5 +8,5 @@ mod doctor;
 mod drill;
 mod groups;
 mod journal;
-mod moments;
+mod kill_delays;
 mod networks;

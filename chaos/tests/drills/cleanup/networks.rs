@@ -4,7 +4,7 @@ use stampede_chaos::host::undo::{is_alive, scan};
 use stampede_chaos::scenario::BackEnd;
 
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
-use super::moments::KillDelays;
+use super::kill_delays::KillDelays;
 use crate::support::requires::has_network;
 use crate::support::{drill_links, shared, until, watchdog_of};
 
@@ -58,7 +58,7 @@ fn watchdog_removes_namespaces() {
 #[test]
 fn heal_removes_namespaces() {
     let _machine = shared();
-    let mut moments = KillDelays::from_printed_seed();
+    let mut delays = KillDelays::from_printed_seed();
     for back_end in networks() {
         let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
         drill.until("three nodes were in their namespaces", Drill::is_up);
@@ -76,7 +76,7 @@ fn heal_removes_namespaces() {
         for after_ms in [0..3, 3..10, 10..20, 20..40, 40..80] {
             let mut drill = Drill::with_namespaces(back_end, OBEDIENT_NODE);
             drill.until("it had begun", |drill| drill.has_begun(1));
-            moments.wait(after_ms);
+            delays.wait(after_ms);
             drill.kill_both();
             drill.heal();
         }
@@ -88,7 +88,7 @@ fn heal_removes_namespaces() {
 #[test]
 fn paused_node_and_partition_are_cleaned_up() {
     let _machine = shared();
-    let mut moments = KillDelays::from_printed_seed();
+    let mut delays = KillDelays::from_printed_seed();
     // Prefer nftables, whose rules are in the kernel. The other back ends' partitions end with the
     // tool.
     let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
@@ -97,7 +97,7 @@ fn paused_node_and_partition_are_cleaned_up() {
         let mut drill = Drill::start(&scenario, None);
         drill.until("a node was paused", Drill::is_paused);
         let nodes = drill.nodes();
-        moments.wait(0..500);
+        delays.wait(0..500);
         if has_watchdog {
             drill.tool.kill().unwrap();
             drill.tool.wait().unwrap();

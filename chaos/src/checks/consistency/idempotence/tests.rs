@@ -6,7 +6,7 @@ use super::*;
 use crate::checks::case::groups;
 use crate::checks::evidence::Answered;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard, unknown, written,
+    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard_with, unknown, written,
 };
 use crate::history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
@@ -30,7 +30,7 @@ fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
 
 /// Returns the number of items checked, and the ops that each violation names.
 fn same_id(called: &[(Request, Outcome)]) -> (u64, Vec<Vec<u64>>) {
-    let finding = run_check(&Evidence::default(), &shard(calls(called)), same_id_same_response);
+    let finding = run_check(&Evidence::default(), &shard_with(calls(called)), same_id_same_response);
     (finding.checked, finding.shown.into_iter().map(|shown| shown.ops).collect())
 }
 
@@ -64,7 +64,7 @@ fn late_response_belongs_to_the_same_call() {
     let mut ops = calls(&[(place(3), placed(5))]);
     let late = Answered { is_late: true, ..ops[0].answers[0].clone() };
     ops[0].answers.push(late);
-    let finding = run_check(&Evidence::default(), &shard(ops), same_id_same_response);
+    let finding = run_check(&Evidence::default(), &shard_with(ops), same_id_same_response);
     assert_eq!((finding.checked, finding.violations), (1, 0));
 }
 
@@ -74,7 +74,7 @@ fn violation_says_when_only_the_codes_differ() {
         |log_index, number, code: &str| written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() });
     let names_codes = |second| {
         let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
-        let both = shard(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
+        let both = shard_with(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
         run_check(&Evidence::default(), &both, same_id_same_response).shown[0].text.ends_with("with different codes")
     };
     assert_eq!([stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes), [true, false, false]);
@@ -144,7 +144,7 @@ fn accepted_notification_is_never_refused_later() {
     evidence.log.hole = Some("there is none".into());
     for (other, violations) in [(replayed(accepted.clone()), 0), (refused("PAYMENT_ID_REUSED"), 1)] {
         let ops = calls(&[(pay("one"), accepted.clone()), (pay("one"), other.clone())]);
-        assert_eq!(run_check(&evidence, &shard(ops), one_effect_per_notification).violations, violations, "{other:?}");
+        assert_eq!(run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations, violations, "{other:?}");
     }
 }
 
@@ -157,7 +157,7 @@ fn forged_notification_is_never_accepted() {
         // Without a log, nothing is compared with it.
         let mut evidence = Evidence::default();
         evidence.log.hole = Some("there is none".into());
-        let finding = run_check(&evidence, &shard(ops), one_effect_per_notification);
+        let finding = run_check(&evidence, &shard_with(ops), one_effect_per_notification);
         assert_eq!((finding.checked, finding.violations), (1, violations), "{outcome:?}");
     }
 }
@@ -171,7 +171,7 @@ fn notification_is_looked_up_only_within_a_complete_log() {
         evidence.log.hole = hole.map(String::from);
         let ops = calls(&[(pay("one"), written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }))]);
         assert_eq!(
-            run_check(&evidence, &shard(ops), one_effect_per_notification).violations,
+            run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations,
             violations,
             "{hole:?} {log_index}"
         );

@@ -52,7 +52,7 @@ fn seen_with(first_number: u64) -> Called {
     (LOOK, read(ReadAnswer::Order(Box::new(OrderSeen { serials, ..order(OrderState::Issued) }))))
 }
 
-fn told(request: Request, reason: &str) -> Called {
+fn rejected(request: Request, reason: &str) -> Called {
     (request, refused(reason))
 }
 
@@ -123,21 +123,21 @@ fn write_succeeds_only_in_valid_states() {
 #[test]
 fn refusal_is_possible_only_in_matching_states() {
     let rows: [(Called, &[&str]); 14] = [
-        (told(place(2), "ORDER_ID_REUSED"), &ALL[1..]),
-        (told(place(3), "ORDER_ID_REUSED"), &[]),
-        (told(place(3), "SERIES_UNKNOWN"), &["nothing"]),
-        (told(place(3), "STOCK_EXHAUSTED"), &["nothing"]),
-        (told(CANCEL, "ORDER_UNKNOWN"), &["nothing"]),
-        (told(CANCEL, "ORDER_ISSUED"), &["issued", "stamped"]),
-        (told(CANCEL, "ORDER_EXPIRED"), &["waiting", "expired"]),
-        (told(CANCEL, "ORDER_VOIDED"), &["voided"]),
-        (told(VOID, "ORDER_NOT_ISSUED"), &["waiting", "expired", "cancelled"]),
-        (told(VOID, "ORDER_STAMPED"), &["stamped"]),
-        (told(VOID, "VOID_WINDOW_CLOSED"), &["issued"]),
-        (told(stamp(2), "ORDER_EXHAUSTED"), &["stamped"]),
-        (told(stamp(1), "ORDER_EXHAUSTED"), &[]),
+        (rejected(place(2), "ORDER_ID_REUSED"), &ALL[1..]),
+        (rejected(place(3), "ORDER_ID_REUSED"), &[]),
+        (rejected(place(3), "SERIES_UNKNOWN"), &["nothing"]),
+        (rejected(place(3), "STOCK_EXHAUSTED"), &["nothing"]),
+        (rejected(CANCEL, "ORDER_UNKNOWN"), &["nothing"]),
+        (rejected(CANCEL, "ORDER_ISSUED"), &["issued", "stamped"]),
+        (rejected(CANCEL, "ORDER_EXPIRED"), &["waiting", "expired"]),
+        (rejected(CANCEL, "ORDER_VOIDED"), &["voided"]),
+        (rejected(VOID, "ORDER_NOT_ISSUED"), &["waiting", "expired", "cancelled"]),
+        (rejected(VOID, "ORDER_STAMPED"), &["stamped"]),
+        (rejected(VOID, "VOID_WINDOW_CLOSED"), &["issued"]),
+        (rejected(stamp(2), "ORDER_EXHAUSTED"), &["stamped"]),
+        (rejected(stamp(1), "ORDER_EXHAUSTED"), &[]),
         // The id may belong to another order's payment.
-        (told(pay("one"), "PAYMENT_ID_REUSED"), &ALL),
+        (rejected(pay("one"), "PAYMENT_ID_REUSED"), &ALL),
     ];
     for (last, states) in rows {
         assert_eq!(explained_in(&last), states, "{last:?}");

@@ -3,7 +3,7 @@
 use super::*;
 use crate::checks::evidence::Evidence;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard_with, unknown, written,
 };
 use crate::history::{Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer};
 use crate::model::{Answer, Reply};
@@ -28,9 +28,9 @@ fn command(is_replay: bool) -> Command {
 fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl FnOnce(&mut Evidence)) -> (u64, usize) {
     let mut evidence = Evidence { shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(), ..Evidence::default() };
     alter(&mut evidence);
-    let mut lot = shard(op.into_iter().collect());
-    lot.commands = vec![command];
-    let finding = run_check(&evidence, &lot, refused_had_no_effect);
+    let mut shard = shard_with(op.into_iter().collect());
+    shard.commands = vec![command];
+    let finding = run_check(&evidence, &shard, refused_had_no_effect);
     (finding.violations, finding.inconclusive.len())
 }
 
@@ -85,28 +85,28 @@ fn incomplete_history_is_inconclusive() {
 fn violation_says_why_no_call_is_the_cause() {
     let texts = |op: Option<Op>, is_replay, shown_ns: Option<u64>| {
         let shown = shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect();
-        let mut lot = shard(op.into_iter().collect());
-        lot.commands = vec![command(is_replay)];
-        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &lot, refused_had_no_effect);
+        let mut shard = shard_with(op.into_iter().collect());
+        shard.commands = vec![command(is_replay)];
+        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &shard, refused_had_no_effect);
         finding.shown.into_iter().map(|shown| shown.text).collect::<Vec<_>>().join("\n")
     };
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
     let not_done = || Outcome::NotDone { reason: "NO_LEADER".into() };
     let mut forged = call(1, [10, 20], place(3), unknown());
     forged.invoke.purpose = Purpose::Forged;
-    for (told, expected) in [
+    for (message, expected) in [
         (texts(sent(not_done()), false, None), "whose response was: not done: NO_LEADER"),
         (texts(Some(forged), false, None), "is a forged notification"),
         (texts(None, false, None), "no client sent the command at 5.0"),
         (texts(sent(unknown()), false, Some(9)), "no call accounts for the effect"),
         (texts(sent(not_done()), true, Some(9)), "was already committed when a client first sent it"),
     ] {
-        assert!(told.contains(expected), "{told}: {expected}");
+        assert!(message.contains(expected), "{message}: {expected}");
     }
 }
 
 fn refusals_of(op: Op) -> u64 {
-    run_check(&Evidence::default(), &shard(vec![op]), refused_had_no_effect).violations
+    run_check(&Evidence::default(), &shard_with(vec![op]), refused_had_no_effect).violations
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::*;
 use crate::checks::evidence::{Answered, Evidence};
 use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard, unknown, written,
+    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with, unknown, written,
 };
 use crate::history::{
     Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason, RefundSeen, RunFacts,
@@ -45,7 +45,7 @@ fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcom
 /// followed by `others`.
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
     let given_up = call(1, ms([10, 20]), place(3), unknown());
-    let finding = run_check(&evidence(), &shard([vec![given_up], others].concat()), unknowns_become_known);
+    let finding = run_check(&evidence(), &shard_with([vec![given_up], others].concat()), unknowns_become_known);
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
@@ -59,10 +59,10 @@ fn fresh_write_delay_at_one_node_is_not_counted() {
 
 #[test]
 fn absence_is_not_final_without_a_fresh_write() {
-    let lot =
-        shard(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
+    let shard =
+        shard_with(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
     let doubts = |fresh_write_ns| {
-        run_check(&Evidence { fresh_write_ns, ..evidence() }, &lot, unknowns_become_known).conclude().inconclusive.len()
+        run_check(&Evidence { fresh_write_ns, ..evidence() }, &shard, unknowns_become_known).conclude().inconclusive.len()
     };
     assert_eq!([Some(FRESH_MS * MS), None].map(doubts), [0, 1]);
 }
@@ -95,17 +95,17 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 
 #[test]
 fn messages_describe_late_and_unresolved_outcomes() {
-    let told = |others: Vec<Op>| {
+    let message_for = |others: Vec<Op>| {
         let given_up = call(1, ms([10, 20]), place(3), unknown());
-        let finding = run_check(&evidence(), &shard([vec![given_up], others].concat()), unknowns_become_known);
+        let finding = run_check(&evidence(), &shard_with([vec![given_up], others].concat()), unknowns_become_known);
         finding.shown.into_iter().map(|shown| shown.text).chain(finding.inconclusive).collect::<Vec<_>>().join("; ")
     };
     let question = |outcome| asked(Purpose::Ask, [200, 210], (look(ReadAnswer::Absent).0, outcome));
     for (text, expected) in [
-        (told(vec![]), "it was never retried or looked up"),
-        (told(vec![question(unknown())]), "no retry or lookup resolved it"),
-        (told(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "became known 900 ms after"),
-        (told(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "the bound is 500 ms"),
+        (message_for(vec![]), "it was never retried or looked up"),
+        (message_for(vec![question(unknown())]), "no retry or lookup resolved it"),
+        (message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "became known 900 ms after"),
+        (message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "the bound is 500 ms"),
     ] {
         assert!(text.contains(expected), "{text}: {expected}");
     }
@@ -121,8 +121,8 @@ fn bound_counts_from_heal_call_end_or_lookup() {
     // It was given up long after the heal.
     let given_up_at = |ended_ms: u64, known_ms: u64| {
         let given_up = call(1, ms([10, ended_ms]), place(3), unknown());
-        let told = asked(Purpose::Retry, [ended_ms, known_ms], absent());
-        run_check(&evidence(), &shard(vec![given_up, told]), unknowns_become_known).violations
+        let message_for = asked(Purpose::Retry, [ended_ms, known_ms], absent());
+        run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known).violations
     };
     assert_eq!((given_up_at(1_000, 1_500), given_up_at(1_000, 1_501)), (0, 1));
 }
@@ -132,14 +132,14 @@ fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
     let mut late = call(1, ms([10, 20]), place(3), unknown());
     let outcome = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
     late.answers.push(Answered { at_ns: 90 * MS, outcome, is_late: true });
-    assert_eq!(run_check(&evidence(), &shard(vec![late.clone()]), unknowns_become_known).inconclusive.len(), 0);
+    assert_eq!(run_check(&evidence(), &shard_with(vec![late.clone()]), unknowns_become_known).inconclusive.len(), 0);
     let stamp = call(1, ms([10, 20]), Request::StampDocument { order: ORDER, document: [7; 32] }, unknown());
     let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
-    assert_eq!(run_check(&evidence(), &shard(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
+    assert_eq!(run_check(&evidence(), &shard_with(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
     // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
     let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
-    assert_eq!(run_check(&evidence(), &shard(vec![done, lost_read]), unknowns_become_known).checked, 0);
+    assert_eq!(run_check(&evidence(), &shard_with(vec![done, lost_read]), unknowns_become_known).checked, 0);
 }
 
 #[test]
@@ -160,8 +160,8 @@ fn each_kind_of_write_is_resolved_by_its_record() {
         (open(), open(), written(5, WriteAnswer::SeriesOpened)),
     ] {
         let given_up = call(1, ms([10, 20]), request.clone(), unknown());
-        let told = asked(Purpose::Ask, [200, 210], (question, outcome));
-        let finding = run_check(&evidence(), &shard(vec![given_up, told]), unknowns_become_known);
+        let message_for = asked(Purpose::Ask, [200, 210], (question, outcome));
+        let finding = run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known);
         assert_eq!((finding.checked, finding.inconclusive.len()), (1, 0), "{request:?}");
     }
 }
@@ -184,9 +184,9 @@ fn came_after(request: Request, asked_ms: u64, (question, answer): (Request, Rea
 fn came_as(request: Request, asked_ms: u64, (question, answer): (Request, ReadAnswer), command: Command) -> u64 {
     let given_up = call(1, ms([10, 20]), request, unknown());
     let read = Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let mut lot = shard(vec![given_up, asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read))]);
-    lot.commands = vec![command];
-    run_check(&evidence(), &lot, unknowns_become_known).violations
+    let mut shard = shard_with(vec![given_up, asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read))]);
+    shard.commands = vec![command];
+    run_check(&evidence(), &shard, unknowns_become_known).violations
 }
 
 #[test]
@@ -207,9 +207,9 @@ fn write_absent_after_a_fresh_write_never_appears() {
     let done = call(1, ms([10, 20]), CANCEL, written(6, WriteAnswer::Cancelled));
     let waits = look(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment))));
     let given_up = call(3, ms([10, 20]), place(3), unknown());
-    let mut lot = shard(vec![done, asked(Purpose::Ask, [200, 210], waits), given_up]);
-    lot.commands = vec![command(CANCEL, false, Answer::Cancelled)];
-    assert_eq!(run_check(&evidence(), &lot, unknowns_become_known).violations, 0);
+    let mut shard = shard_with(vec![done, asked(Purpose::Ask, [200, 210], waits), given_up]);
+    shard.commands = vec![command(CANCEL, false, Answer::Cancelled)];
+    assert_eq!(run_check(&evidence(), &shard, unknowns_become_known).violations, 0);
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund, run_check, scan, serials, shard,
-    written,
+    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund, run_check, scan, serials,
+    shard_with, written,
 };
 use crate::history::{OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen};
 use crate::proto::admin::Series;
@@ -53,22 +53,22 @@ fn recorded_payment_must_be_stored_unchanged() {
 
 #[test]
 fn issued_order_keeps_its_serials_even_if_voided() {
-    let told = |serials| WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials };
+    let recorded = |serials| WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials };
     let noticed = || WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
     let issued = || order(OrderState::Issued);
     let others = || SerialsSeen { first_number: 7, ..serials() };
     let expired = OrderSeen { serials: Some(serials()), ..order(OrderState::Expired) };
     for (there, answer, expected) in [
-        (Some(issued()), told(Some(serials())), false),
+        (Some(issued()), recorded(Some(serials())), false),
         (Some(issued()), noticed(), false),
-        (Some(OrderSeen { settled: Some(at(8)), ..order(OrderState::Voided) }), told(Some(serials())), false),
-        (None, told(Some(serials())), true),
-        (Some(issued()), told(None), true),
-        (Some(issued()), told(Some(others())), true),
-        (Some(OrderSeen { serials: None, ..issued() }), told(None), true),
+        (Some(OrderSeen { settled: Some(at(8)), ..order(OrderState::Voided) }), recorded(Some(serials())), false),
+        (None, recorded(Some(serials())), true),
+        (Some(issued()), recorded(None), true),
+        (Some(issued()), recorded(Some(others())), true),
+        (Some(OrderSeen { serials: None, ..issued() }), recorded(None), true),
         (Some(OrderSeen { serials: None, ..issued() }), noticed(), true),
-        (Some(OrderSeen { settled: Some(at(8)), ..issued() }), told(Some(serials())), true),
-        (Some(expired), told(Some(serials())), true),
+        (Some(OrderSeen { settled: Some(at(8)), ..issued() }), recorded(Some(serials())), true),
+        (Some(expired), recorded(Some(serials())), true),
     ] {
         let orders: Vec<OrderSeen> = there.into_iter().collect();
         let records = records(&orders, &[payment(PaymentOutcome::Applied)], &[]);
@@ -150,9 +150,9 @@ fn lacking(log_index: u64) -> Finding {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) }], &[], &[]);
-    let mut lot = shard(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
-    lot.scans = [(1, there)].into_iter().collect();
-    run_check(&evidence, &lot, no_acknowledged_op_is_lost)
+    let mut shard = shard_with(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
+    shard.scans = [(1, there)].into_iter().collect();
+    run_check(&evidence, &shard, no_acknowledged_op_is_lost)
 }
 
 #[test]
@@ -172,9 +172,9 @@ fn lagging_replica_is_checked_up_to_its_index() {
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(4), ..order(OrderState::Cancelled) }], &[], &[]);
     let cancel = call(1, [1, 2], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled));
-    let mut lot = shard(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
-    lot.scans = [(1, there)].into_iter().collect();
-    let finding = run_check(&evidence, &lot, no_acknowledged_op_is_lost);
+    let mut shard = shard_with(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
+    shard.scans = [(1, there)].into_iter().collect();
+    let finding = run_check(&evidence, &shard, no_acknowledged_op_is_lost);
     assert_eq!((finding.violations, finding.inconclusive.len()), (1, 1), "{finding:?}");
     assert_eq!(finding.shown[0].ops, [2]);
 }

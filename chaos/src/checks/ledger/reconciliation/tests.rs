@@ -3,7 +3,7 @@
 use super::*;
 use crate::checks::evidence::{Evidence, ScanRecords};
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan, shard, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan, shard_with, unknown, written,
 };
 use crate::history::{OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer};
 
@@ -31,10 +31,10 @@ fn paid_out_as(reference: &str, amount_idr: i64) -> ProviderEvent {
 fn reconcile(there: Observed, provider: Vec<ProviderEvent>) -> (u64, usize) {
     let scans = [(1, scan(1, 9))].into_iter().collect();
     let evidence = Evidence { scans, history_is_cut: there.history_is_cut, ..Evidence::default() };
-    let mut lot = shard(there.ops);
-    lot.provider = provider;
-    lot.scans = [(1, there.records)].into_iter().collect();
-    let finding = run_check(&evidence, &lot, provider_and_ledger_agree);
+    let mut shard = shard_with(there.ops);
+    shard.provider = provider;
+    shard.scans = [(1, there.records)].into_iter().collect();
+    let finding = run_check(&evidence, &shard, provider_and_ledger_agree);
     (finding.violations, finding.inconclusive.len())
 }
 
@@ -124,11 +124,11 @@ fn lagging_replica_may_lack_a_settlement() {
     for (applied_index, expected) in [(9, 1), (8, 0)] {
         let scans = [(1, scan(1, applied_index)), (2, scan(2, 9))].into_iter().collect();
         let evidence = Evidence { scans, ..Evidence::default() };
-        let mut lot = shard(vec![settlement(written(9, WriteAnswer::RefundSettled))]);
-        lot.provider = vec![charge(), paid_out_as("back", AMOUNT_IDR)];
+        let mut shard = shard_with(vec![settlement(written(9, WriteAnswer::RefundSettled))]);
+        shard.provider = vec![charge(), paid_out_as("back", AMOUNT_IDR)];
         let with = |refund| records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[refund]);
-        lot.scans = [(1, with(owed(None))), (2, with(owed(Some("back"))))].into_iter().collect();
-        assert_eq!(run_check(&evidence, &lot, provider_and_ledger_agree).violations, expected, "{applied_index}");
+        shard.scans = [(1, with(owed(None))), (2, with(owed(Some("back"))))].into_iter().collect();
+        assert_eq!(run_check(&evidence, &shard, provider_and_ledger_agree).violations, expected, "{applied_index}");
     }
 }
 

@@ -285,8 +285,8 @@ fn bound_counts_from_a_healthy_majority() {
         check(&evidence).1
     };
     assert_eq!((first_at(1_700), first_at(1_701)), (0, 1));
-    let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
-    let mut evidence = killed(LONG_MS, at_that_moment);
+    let answered_at = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
+    let mut evidence = killed(LONG_MS, answered_at);
     evidence.processes[2].at_ns = 1_200 * MS;
     assert_eq!(
         violation_texts(&evidence),
@@ -355,8 +355,8 @@ fn next_fault_or_last_arrival_ends_the_window() {
 fn majority_that_never_returns_is_inconclusive() {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
     evidence.processes.truncate(1);
-    let (checked, violations, unsure) = check(&evidence);
-    assert_eq!((checked, violations, unsure), (0, 0, 3), "neither bound could be tested either");
+    let (checked, violations, inconclusive) = check(&evidence);
+    assert_eq!((checked, violations, inconclusive), (0, 0, 3), "neither bound could be tested either");
 }
 
 /// The first write is 0.1 s late, and the next second is fast.

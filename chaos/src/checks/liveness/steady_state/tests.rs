@@ -19,13 +19,13 @@ fn order_at(session: u32, came_ms: u64, took_ms: u64) -> Op {
     op
 }
 
-fn moments(ops: &[Op]) -> Vec<CallSummary> {
+fn summaries(ops: &[Op]) -> Vec<CallSummary> {
     ops.iter().map(CallSummary::of).collect()
 }
 
 /// For the orders from 100 to 200 ms: the total, the number served in time, and the late ops.
 fn served(ops: &[Op]) -> (usize, usize, Vec<u64>) {
-    let evidence = Evidence { moments: moments(ops), ..Evidence::default() };
+    let evidence = Evidence { moments: summaries(ops), ..Evidence::default() };
     let served = Served::of(&evidence, RequestKind::NewOrder, 100 * MS..200 * MS, QUICK_NS);
     (served.asked, served.in_time, served.late)
 }
@@ -58,7 +58,7 @@ fn request_is_served_in_time_if_any_attempt_is() {
 /// inconclusive reasons, and the violation's text.
 fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize, usize)) -> (u64, u64, usize, String) {
     let served = |asked, in_time| Served { asked, in_time, late: vec![7] };
-    let evidence = Evidence { moments: moments(&[order_at(1, 150, 1)]), ..Evidence::default() };
+    let evidence = Evidence { moments: summaries(&[order_at(1, 150, 1)]), ..Evidence::default() };
     let mut finding = Finding::default();
     let window = 100 * MS..200 * MS;
     compare(&evidence, &served(before_asked, before), (served(after_asked, after), window), "orders", &mut finding);
@@ -69,8 +69,8 @@ fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize
 #[test]
 fn share_served_in_time_must_recover() {
     let short = |before, after| {
-        let (checked, violations, unsure, _) = compared(before, after);
-        (checked, violations, unsure)
+        let (checked, violations, inconclusive, _) = compared(before, after);
+        (checked, violations, inconclusive)
     };
     assert_eq!(short((100, 80), (200, 152)), (200, 0, 0));
     assert_eq!(short((100, 80), (200, 151)), (200, 1, 0));
@@ -107,7 +107,7 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     faults.extend(healed_at.iter().map(|node| event(FaultStage::Healed, *node, 1_100)));
     let bounds = Bounds { whole_again_ms: Some(1_000), p99_factor: 2.0, p99_floor_ms: 50, ..Bounds::default() };
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
-    let evidence = Evidence { moments: moments(&ops), faults, facts, ..Evidence::default() };
+    let evidence = Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() };
     let writes = crate::checks::liveness::timeline::acknowledged_writes(&evidence);
     let finding = no_lasting_degradation(&evidence, &writes);
     (finding.checked, finding.violations, finding.inconclusive.len())

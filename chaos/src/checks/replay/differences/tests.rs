@@ -62,29 +62,29 @@ fn refusal_names_its_reason_and_a_differing_field() {
         reason: "ORDER_ID_REUSED".into(),
         differs: differs.iter().map(|field| (*field).into()).collect(),
     };
-    let told = |reason: &str, field: &str| match refused(reason) {
+    let refusal = |reason: &str, field: &str| match refused(reason) {
         Outcome::Refused { reason, place, term, .. } => Outcome::Refused { reason, field: field.into(), place, term },
         other => other,
     };
-    assert!(is_same(&expected(&[]), &told("ORDER_ID_REUSED", "")));
-    assert!(is_same(&expected(&["quantity", "account_id"]), &told("ORDER_ID_REUSED", "account_id")));
-    assert!(!is_same(&expected(&["quantity"]), &told("ORDER_ID_REUSED", "account_id")));
-    assert!(!is_same(&expected(&["quantity"]), &told("STOCK_EXHAUSTED", "quantity")));
-    assert!(!is_same(&expected(&[]), &told("STOCK_EXHAUSTED", "")));
+    assert!(is_same(&expected(&[]), &refusal("ORDER_ID_REUSED", "")));
+    assert!(is_same(&expected(&["quantity", "account_id"]), &refusal("ORDER_ID_REUSED", "account_id")));
+    assert!(!is_same(&expected(&["quantity"]), &refusal("ORDER_ID_REUSED", "account_id")));
+    assert!(!is_same(&expected(&["quantity"]), &refusal("STOCK_EXHAUSTED", "quantity")));
+    assert!(!is_same(&expected(&[]), &refusal("STOCK_EXHAUSTED", "")));
     assert!(!is_same(&expected(&[]), &unknown()));
 }
 
 #[test]
 fn difference_describes_both_sides_alike() {
-    let told = |expected, outcome| answer_difference(&expected, &outcome).unwrap();
+    let refusal = |expected, outcome| answer_difference(&expected, &outcome).unwrap();
     let paid = answered(WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: Some(serials()) });
     assert_eq!(
-        told(Answer::Recorded { outcome: PaymentOutcome::Applied, serials: Some((SERIES, 7, 3)) }, paid),
+        refusal(Answer::Recorded { outcome: PaymentOutcome::Applied, serials: Some((SERIES, 7, 3)) }, paid),
         "the log gives: payment Applied, 3 serials of A24 from 7; the response was: payment Applied, 3 serials of A24 from 1000 at 5.0 in term 1"
     );
     let reused = Answer::Refused { reason: "R".into(), differs: vec!["quantity".into(), "account_id".into()] };
     assert_eq!(
-        told(reused, unknown()),
+        refusal(reused, unknown()),
         "the log gives: refused: R (quantity or account_id); the response was: unknown: deadline"
     );
 }

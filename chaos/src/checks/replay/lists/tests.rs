@@ -17,7 +17,7 @@ fn page_has_the_next_records_and_signals_more() {
     for (shown, size, has_more) in [(&[1, 2, 3][..], 3, false), (&[1, 2], 2, true), (&[1], 2, true), (&[], 2, true)] {
         assert_eq!(fault(shown, size, has_more), None);
     }
-    for (shown, size, has_more, told) in [
+    for (shown, size, has_more, mismatch) in [
         (&[1, 2, 3][..], 2, false, "a page of size 2 has 3"),
         (&[1, 3], 3, true, "#3 was listed where #2 is next"),
         (&[2, 1], 3, true, "#2 was listed where #1 is next"),
@@ -26,7 +26,7 @@ fn page_has_the_next_records_and_signals_more() {
         (&[], 3, false, "#1 belongs to the list"),
     ] {
         let fault = fault(shown, size, has_more).unwrap();
-        assert!(fault.starts_with(told), "{fault}");
+        assert!(fault.starts_with(mismatch), "{fault}");
     }
 }
 
@@ -43,8 +43,8 @@ fn page_must_include_a_late_order_with_an_early_id() {
         ledger.apply(at(log_index), 100, &LoggedCommand::Client(place));
     }
     let list = OrderList { page_size: 1, ..OrderList::default() };
-    let told = orders_mismatch(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
-    assert!(told.ends_with(&format!("where order {} is next", order_text(early))), "{told}");
+    let mismatch = orders_mismatch(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
+    assert!(mismatch.ends_with(&format!("where order {} is next", order_text(early))), "{mismatch}");
 }
 
 #[test]
@@ -73,8 +73,8 @@ fn order_list_applies_its_filters() {
         assert_eq!(listed(&list, &page, false), None, "{list:?}");
         for (seen, is_wanted) in wanted {
             let others: Vec<OrderSeen> = page.iter().filter(|there| there.order != seen.order).cloned().collect();
-            let told = listed(&list, &if is_wanted { others } else { [page.clone(), vec![seen.clone()]].concat() }, false);
-            assert!(told.is_some(), "{list:?} {:?}", seen.order);
+            let mismatch = listed(&list, &if is_wanted { others } else { [page.clone(), vec![seen.clone()]].concat() }, false);
+            assert!(mismatch.is_some(), "{list:?} {:?}", seen.order);
         }
     }
 }
@@ -82,8 +82,8 @@ fn order_list_applies_its_filters() {
 #[test]
 fn listed_order_must_match_the_model() {
     let changed = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
-    let told = listed(&OrderList::default(), &[changed, voided_order()], false).unwrap();
-    assert!(told.contains("stamped"), "{told}");
+    let mismatch = listed(&OrderList::default(), &[changed, voided_order()], false).unwrap();
+    assert!(mismatch.contains("stamped"), "{mismatch}");
 }
 
 #[test]
@@ -113,11 +113,11 @@ fn payment_list_applies_its_filters() {
         let page = |is_there: &dyn Fn(&str) -> bool| -> Vec<PaymentSeen> {
             shown.iter().filter(|(id, _)| is_there(id)).map(|(_, seen)| seen.clone()).collect()
         };
-        let told = |page: &[PaymentSeen]| payments_mismatch(&ledger(), &list, page, false);
-        assert_eq!(told(&page(&|id| wanted.contains(&id))), None, "{list:?}");
+        let mismatch = |page: &[PaymentSeen]| payments_mismatch(&ledger(), &list, page, false);
+        assert_eq!(mismatch(&page(&|id| wanted.contains(&id))), None, "{list:?}");
         for (other, _) in &shown {
             let page = page(&|id| wanted.contains(&id) != (id == *other));
-            assert!(told(&page).is_some(), "{list:?} {other}");
+            assert!(mismatch(&page).is_some(), "{list:?} {other}");
         }
     }
 }
@@ -126,13 +126,16 @@ fn payment_list_applies_its_filters() {
 fn listed_payment_must_include_its_refund() {
     let of_second = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
     let list = PaymentList { page_size: 10, ..PaymentList::default() };
-    let told = |one: PaymentSeen, two: PaymentSeen| payments_mismatch(&ledger(), &list, &[one, refunded_payment(), two], false);
+    let mismatch =
+        |one: PaymentSeen, two: PaymentSeen| payments_mismatch(&ledger(), &list, &[one, refunded_payment(), two], false);
     let one = || payment(PaymentOutcome::Applied);
-    assert_eq!(told(one(), of_second.clone()), None);
-    assert!(told(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone()).unwrap().contains("recorded_at_ms"));
-    assert!(told(one(), second_payment()).unwrap().contains("refund"), "a refund is left out");
-    assert!(told(PaymentSeen { refund: Some(second_payment_refund().into()), ..one() }, of_second).unwrap().contains("refund"));
+    assert_eq!(mismatch(one(), of_second.clone()), None);
+    assert!(mismatch(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone()).unwrap().contains("recorded_at_ms"));
+    assert!(mismatch(one(), second_payment()).unwrap().contains("refund"), "a refund is left out");
+    assert!(
+        mismatch(PaymentSeen { refund: Some(second_payment_refund().into()), ..one() }, of_second).unwrap().contains("refund")
+    );
     let other =
         PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..second_payment_refund() }.into()), ..second_payment() };
-    assert!(told(one(), other).unwrap().contains("due_at_ms"));
+    assert!(mismatch(one(), other).unwrap().contains("due_at_ms"));
 }

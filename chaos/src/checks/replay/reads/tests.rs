@@ -61,8 +61,8 @@ fn messages_describe_missing_and_invented_records() {
         (of("none"), paid(), "was returned, but did not exist"),
         (of("one"), shown(), "a lookup of a payment returned something else"),
     ] {
-        let told = mismatch_in(&ledger(), &request, answer).unwrap();
-        assert!(told.contains(expected), "{told}: {expected}");
+        let mismatch = mismatch_in(&ledger(), &request, answer).unwrap();
+        assert!(mismatch.contains(expected), "{mismatch}: {expected}");
     }
 }
 

@@ -41,8 +41,8 @@ impl PacketFilter {
     }
 
     /// Decides what happens to a packet, and corrupts it in place if so decided.
-    pub(super) fn pass(&mut self, passage: &LinkState, packet: &mut [u8], now: Instant) -> Decision {
-        match passage {
+    pub(super) fn pass(&mut self, link_state: &LinkState, packet: &mut [u8], now: Instant) -> Decision {
+        match link_state {
             LinkState::Free => Decision { due: vec![now], hits: Vec::new() },
             // The switch cannot reset connections, and no scenario asks it to.
             LinkState::Cut | LinkState::Reset => Decision { due: Vec::new(), hits: vec![LinkEffect::Cut] },
@@ -116,8 +116,8 @@ mod tests {
     fn fates(impairment: Impairment, packets: usize) -> Vec<Decision> {
         let now = Instant::now();
         let mut gate = PacketFilter::new(7, (1, 2), now);
-        let passage = LinkState::Impaired(impairment);
-        (0..packets).map(|_| gate.pass(&passage, &mut packet(), now)).collect()
+        let link_state = LinkState::Impaired(impairment);
+        (0..packets).map(|_| gate.pass(&link_state, &mut packet(), now)).collect()
     }
 
     fn count(fates: &[Decision], hit: LinkEffect) -> usize {
@@ -185,16 +185,17 @@ mod tests {
 
     #[test]
     fn corruption_changes_exactly_one_payload_byte() {
-        let (now, passage) = (Instant::now(), LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
+        let (now, link_state) =
+            (Instant::now(), LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
         let mut gate = PacketFilter::new(7, (1, 2), now);
         for _ in 0..1_000 {
             let mut changed = packet();
-            assert_eq!(gate.pass(&passage, &mut changed, now).hits, [LinkEffect::Corrupted]);
+            assert_eq!(gate.pass(&link_state, &mut changed, now).hits, [LinkEffect::Corrupted]);
             let differs = |at: &usize| changed[*at] != packet()[*at];
             let differing: Vec<usize> = (0..100).filter(differs).collect();
             assert!(matches!(differing[..], [at] if at >= 20), "{differing:?}");
         }
         let mut bare = packet()[..20].to_vec();
-        assert_eq!(gate.pass(&passage, &mut bare, now).hits, [], "there is nothing to change");
+        assert_eq!(gate.pass(&link_state, &mut bare, now).hits, [], "there is nothing to change");
     }
 }

@@ -1,7 +1,7 @@
 //! Benchmark of the checker (`make bench`): time and memory for ten million calls.
 //!
-//! One process generates the run, which is kept if `JUDGE_BENCH_RUN` names a folder. A second
-//! process checks it, and the kernel reports that process's peak memory. `JUDGE_BENCH_CALLS` sets
+//! One process generates the run, which is kept if `CHECKER_BENCH_RUN` names a folder. A second
+//! process checks it, and the kernel reports that process's peak memory. `CHECKER_BENCH_CALLS` sets
 //! the number of calls.
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
@@ -36,15 +36,15 @@ fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     match arguments.get(1..3) {
         Some([what, folder]) if what == "make" => make(Path::new(folder)),
-        Some([what, folder]) if what == "judge" => judge(Path::new(folder)),
+        Some([what, folder]) if what == "check" => check(Path::new(folder)),
         _ => {
-            let kept = std::env::var_os("JUDGE_BENCH_RUN").map(PathBuf::from);
+            let kept = std::env::var_os("CHECKER_BENCH_RUN").map(PathBuf::from);
             let passing = tempfile::tempdir().unwrap();
             let folder = kept.unwrap_or_else(|| passing.path().join("run"));
             if RunFolder::open(&folder).is_err() {
                 in_a_process("make", &folder);
             }
-            in_a_process("judge", &folder);
+            in_a_process("check", &folder);
         }
     }
 }
@@ -55,7 +55,7 @@ fn in_a_process(what: &str, folder: &Path) {
 }
 
 fn make(folder: &Path) {
-    let calls = std::env::var("JUDGE_BENCH_CALLS").map_or(CALLS, |calls| calls.parse().unwrap());
+    let calls = std::env::var("CHECKER_BENCH_CALLS").map_or(CALLS, |calls| calls.parse().unwrap());
     let orders = calls / CALLS_OF_TEN_ORDERS * 10;
     let mut shape =
         Shape { orders, per_round: PER_ROUND, capacity: 1_000_000_000, plain_percent: PLAIN_PERCENT, audit_rounds: usize::MAX };
@@ -65,16 +65,16 @@ fn make(folder: &Path) {
     println!("made     {orders} orders in {:.1} s", started.elapsed().as_secs_f64());
 }
 
-fn judge(folder: &Path) {
+fn check(folder: &Path) {
     let run = RunFolder::open(folder).unwrap();
     let bytes = std::fs::metadata(run.history()).unwrap().len();
     let started = Instant::now();
     let verdict = recheck(&run).unwrap();
     println!("checked  {} calls, a history of {bytes} bytes", verdict.calls.total);
     println!("took     {:.1} s, including the reports", started.elapsed().as_secs_f64());
-    let CheckDurations { reading, replaying, lots, whole } = verdict.judging_ms;
+    let CheckDurations { reading, replaying, lots: shards, whole } = verdict.judging_ms;
     println!(
-        "of them  {reading} ms to read and sort, {replaying} to replay the log, {lots} for the shards, {whole} for the whole-run checks"
+        "of them  {reading} ms to read and sort, {replaying} to replay the log, {shards} for the shards, {whole} for the whole-run checks"
     );
     println!("memory   {} MiB peak", peak_kib() / 1024);
     assert_eq!(verdict.verdict, Ruling::Held, "{:?}", verdict.invariants);

@@ -1,7 +1,10 @@
 //! Old public paths, kept so that programs written against a release still compile.
 //!
 //! Each module here holds the old names of one module of the crate, which re-exports them with
-//! `#[doc(hidden)]`. New code uses the new paths.
+//! `#[doc(hidden)]`. New code uses the new paths. Old functions and methods are in `deprecated`.
+#![allow(deprecated, reason = "this module re-exports the deprecated functions")]
+
+mod deprecated;
 
 pub(crate) mod root {
     pub use crate::commands::doctor;
@@ -245,7 +248,12 @@ pub(crate) mod cluster {
     }
 }
 
+pub(crate) mod commands_suite {
+    pub use super::deprecated::run_suite as run;
+}
+
 pub(crate) mod faults {
+    pub use super::deprecated::inject;
     pub use crate::faults::InjectionContext as Surroundings;
     pub use crate::faults::InjectionReport as Injected;
 }
@@ -295,8 +303,17 @@ pub(crate) mod limits {
 }
 
 pub(crate) mod run {
+    pub use super::deprecated::run;
     pub use crate::run::RunEnd as Ended;
     pub use crate::run::RunProblems as Aftermath;
+}
+
+pub(crate) mod run_drill {
+    pub use super::deprecated::{drill, drill_failing_on};
+}
+
+pub(crate) mod run_outcome {
+    pub use super::deprecated::recheck_and_print;
 }
 
 pub(crate) mod scenario {
