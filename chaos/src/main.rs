@@ -59,6 +59,7 @@ fn main() -> ExitCode {
 fn execute(command: Command) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => cli::run::run(&arguments),
+        Command::Scenarios { output } => print_output(&cli::scenarios::render(output.output)?).map(|()| Exit::Held),
         Command::Recheck { run, gate } => outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));

@@ -1,7 +1,9 @@
 //! Commands, flags and help text of the drill tool.
 
 pub(crate) mod generate;
+mod help;
 pub(crate) mod run;
+pub(crate) mod scenarios;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -18,28 +20,13 @@ use stampede_chaos::run::monitoring::Monitoring;
 use stampede_chaos::run::production::Consent;
 use stampede_chaos::scenario::Span;
 
-const EXIT_CODES: &str = "Exit codes:
-  0    held: the run passed
-  1    an invariant was violated
-  2    inconclusive: for example, a required fault did not take effect or an outcome stayed unknown
-  3    the tool or its environment failed
-  4    a guard refused the run, or stopped it and cleaned up
-  5    clean-up left something behind
-  64   usage error
-  130  interrupted
-
-With --fail-on safety, a missed or inconclusive objective (recovery time, latency, goodput) does not affect the exit code.";
-
-const SHRINK_EXIT_CODES: &str = "Exit codes:
-  0    the smallest scenario was written
-  2    the failure did not recur, or this machine cannot run the scenario
-  3    the tool or its environment failed
-  5    clean-up left something behind
-  64   usage error, or the run violated no invariant
-  130  interrupted; the smallest scenario so far is kept";
-
 #[derive(Parser)]
-#[command(name = "stampede-chaos", version, about = "Inject faults into a stampede cluster under load, and check its invariants", after_help = EXIT_CODES)]
+#[command(
+    name = "stampede-chaos",
+    version,
+    about = "Inject faults into a stampede cluster under load, and check its invariants"
+)]
+#[command(after_help = help::with_exit_codes(help::EXAMPLES))]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -48,8 +35,13 @@ pub(crate) struct Cli {
 #[derive(Subcommand)]
 pub(crate) enum Command {
     /// Run a scenario against local nodes or an existing cluster, and check the result.
-    #[command(after_help = EXIT_CODES)]
+    #[command(after_help = help::with_exit_codes(help::RUN_EXAMPLES))]
     Run(Box<RunArguments>),
+    /// List the built-in scenarios, each with the hypothesis that it tests.
+    Scenarios {
+        #[command(flatten)]
+        output: Output,
+    },
     /// Check an earlier run again from its folder, and rewrite its verdict and reports.
     Recheck {
         /// The run's folder, or its name in target/drills.
@@ -58,6 +50,7 @@ pub(crate) enum Command {
         gate: Gate,
     },
     /// Show the verdict, faults, violations and statistics of an earlier run.
+    #[command(after_help = help::SHOW_EXAMPLES)]
     Show {
         /// The run's folder, or its name in target/drills (default: the newest run there).
         run: Option<PathBuf>,
@@ -82,9 +75,10 @@ pub(crate) enum Command {
         output: Output,
     },
     /// Reduce a failed run to the smallest scenario that still fails, and print it.
-    #[command(after_help = SHRINK_EXIT_CODES)]
+    #[command(after_help = [help::SHRINK_EXAMPLES, help::SHRINK_EXIT_CODES].join("\n\n"))]
     Shrink(ShrinkArguments),
     /// Print what a run would do, without running it: phases, load and the time of each fault.
+    #[command(after_help = help::PLAN_EXAMPLES)]
     Plan {
         /// A scenario file, or the name of a built-in scenario.
         scenario: String,
@@ -118,7 +112,7 @@ pub(crate) enum Command {
         table: Option<PathBuf>,
     },
     /// Run built-in scenarios with several seeds each; every run must pass.
-    #[command(after_help = EXIT_CODES)]
+    #[command(after_help = help::with_exit_codes(help::SUITE_EXAMPLES))]
     Suite {
         /// Names of built-in scenarios (default: all but casn2024-full).
         scenarios: Vec<String>,
@@ -146,6 +140,7 @@ pub(crate) enum Command {
     },
     /// Clean up after a killed run: undo its processes, namespaces, mounts, frozen file systems and
     /// control groups.
+    #[command(after_help = help::HEAL_EXAMPLES)]
     Heal {
         /// A run's folder, or a folder that contains runs.
         #[arg(default_value = DRILLS)]
