@@ -108,6 +108,7 @@ mod tests {
 
     use super::*;
     use crate::history::{FaultEvent, FaultStage, NodeRole};
+    use crate::util::metrics_text::samples;
 
     fn source(faults: ActiveFaults) -> MetricsSource {
         MetricsSource { scenario: "smoke".to_owned(), seed: 7, faults }
@@ -117,29 +118,30 @@ mod tests {
         FaultEvent { at_ns: 1, fault, stage, kind: kind.name().into(), node, role: NodeRole::Unknown, term: 0 }
     }
 
-    fn active(page: &str) -> Vec<&str> {
-        page.lines().filter(|line| line.starts_with("stampede_drill_active{") && !line.ends_with(" 0")).collect()
+    fn active(page: &str) -> Vec<(&str, u64)> {
+        let active = samples(page).filter(|sample| sample.name == "stampede_drill_active" && sample.value > 0);
+        active.map(|sample| (sample.label("fault").unwrap(), sample.value)).collect()
     }
 
     #[test]
     fn active_fault_counts_once_until_undone() {
         let faults = ActiveFaults::default();
         let all = page(&source(faults.clone()));
-        assert_eq!(all.lines().filter(|line| line.starts_with("stampede_drill_active{")).count(), FaultKind::ALL.len());
-        assert_eq!(active(&all), Vec::<&str>::new());
+        assert_eq!(samples(&all).filter(|sample| sample.name == "stampede_drill_active").count(), FaultKind::ALL.len());
+        assert_eq!(active(&all), []);
         let [kind, ..] = FaultKind::ALL;
         for node in [1, 2] {
             faults.note(&step(4, node, kind, FaultStage::Injected));
             faults.note(&step(4, node, kind, FaultStage::Effective));
         }
         let now = page(&source(faults.clone()));
-        assert_eq!(active(&now), [format!("stampede_drill_active{{fault=\"{}\"}} 1", kind.name())]);
+        assert_eq!(active(&now), [(kind.name(), 1)]);
         assert!(now.contains("stampede_drill_faults_landed_total 1\n"), "{now}");
         for node in [1, 2] {
             faults.note(&step(4, node, kind, FaultStage::Healed));
         }
         let after = page(&source(faults));
-        assert_eq!(active(&after), Vec::<&str>::new());
+        assert_eq!(active(&after), []);
         assert!(after.contains(&format!("stampede_drill_faults_total{{fault=\"{}\"}} 1\n", kind.name())), "{after}");
     }
 

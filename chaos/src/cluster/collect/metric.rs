@@ -9,9 +9,11 @@ use hyper_util::rt::TokioExecutor;
 use crate::cluster::Node;
 use crate::host::network::Connector;
 use crate::limits;
+use crate::util::metrics_text::samples;
 
-/// The shed counter of the priority class that payments belong to.
-const PAYMENTS_SHED: &str = "stampede_admission_shed_total{class=\"confirmation\"}";
+const SHED_COUNTER: &str = "stampede_admission_shed_total";
+/// The priority class that payments belong to.
+const PAYMENTS_CLASS: &str = "confirmation";
 
 /// Payment calls that the node has shed since its process started. Returns `None` for an external
 /// node, whose metrics address is unknown.
@@ -26,15 +28,15 @@ pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
         let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
         let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
         let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
-        counter_value(std::str::from_utf8(&page)?, PAYMENTS_SHED).with_context(|| format!("{PAYMENTS_SHED} is missing"))
+        payments_shed_in(std::str::from_utf8(&page)?)
+            .with_context(|| format!("{SHED_COUNTER}{{class=\"{PAYMENTS_CLASS}\"}} is missing"))
     };
     let answered = tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await.context("no response")?;
     answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
 }
 
-/// The value of a counter in the Prometheus text format.
-fn counter_value(page: &str, series: &str) -> Option<u64> {
-    page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse().ok())
+fn payments_shed_in(page: &str) -> Option<u64> {
+    Some(samples(page).find(|sample| sample.name == SHED_COUNTER && sample.label("class") == Some(PAYMENTS_CLASS))?.value)
 }
 
 #[cfg(test)]
@@ -46,7 +48,7 @@ mod tests {
         let page = "# TYPE stampede_admission_shed_total counter\n\
                     stampede_admission_shed_total{class=\"new_order\"} 7\n\
                     stampede_admission_shed_total{class=\"confirmation\"} 3\n";
-        assert_eq!(counter_value(page, PAYMENTS_SHED), Some(3));
-        assert_eq!(counter_value("", PAYMENTS_SHED), None);
+        assert_eq!(payments_shed_in(page), Some(3));
+        assert_eq!(payments_shed_in(""), None);
     }
 }

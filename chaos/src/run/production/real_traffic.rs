@@ -14,11 +14,12 @@ use crate::limits;
 use crate::proto::admin::GetMetricsRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient;
 use crate::scenario::RealTraffic;
+use crate::util::metrics_text::samples;
 
 /// The status codes that the availability objective counts as failures.
 const FAILURES: [&str; 6] = ["Unavailable", "DeadlineExceeded", "Internal", "Unknown", "DataLoss", "ResourceExhausted"];
 /// The latency bucket of the calls that took at most a second.
-const FAST: &str = "le=\"1.0\"";
+const FAST: &str = "1.0";
 
 /// Waits until the guard trips, and returns the reason.
 pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
@@ -54,22 +55,18 @@ struct Calls {
 impl Calls {
     fn of(page: &str) -> Self {
         let (mut calls, mut timed, mut fast, mut sold_out) = (Self::default(), 0, 0, 0);
-        for (series, value) in page.lines().filter_map(|line| line.rsplit_once(' ')) {
-            let (Ok(count), (name, labels)) = (value.parse::<u64>(), series.split_once('{').unwrap_or((series, ""))) else {
-                continue;
-            };
-            let is_call = labels.contains("\"unary\"") && labels.contains("\"stampede.v1.IssuanceService\"");
+        for sample in samples(page) {
+            let (count, has) = (sample.value, |label: &str, value: &str| sample.label(label) == Some(value));
+            let is_call = has("grpc_type", "unary") && has("grpc_service", "stampede.v1.IssuanceService");
             let mut add = |has_failed: bool| {
                 calls.all += count;
                 calls.failed += if has_failed { count } else { 0 };
             };
-            match name {
-                "grpc_server_handled_total" if is_call => {
-                    add(FAILURES.iter().any(|code| labels.contains(&format!("grpc_code=\"{code}\""))));
-                }
-                "stampede_webhook_notices_total" => add(labels.contains("outcome=\"unavailable\"")),
+            match sample.name {
+                "grpc_server_handled_total" if is_call => add(FAILURES.iter().any(|code| has("grpc_code", code))),
+                "stampede_webhook_notices_total" => add(has("outcome", "unavailable")),
                 "grpc_server_handling_seconds_count" if is_call => timed += count,
-                "grpc_server_handling_seconds_bucket" if is_call && labels.contains(FAST) => fast += count,
+                "grpc_server_handling_seconds_bucket" if is_call && has("le", FAST) => fast += count,
                 "stampede_stock_exhausted_refusals_total" => sold_out += count,
                 _ => {}
             }
