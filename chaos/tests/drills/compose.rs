@@ -10,20 +10,17 @@ use serde_json::{Value, json};
 use stampede_chaos::checks::verdict::Verdict;
 
 use crate::support::requires::compose_command;
+use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program, verdict};
 
-const SCENARIO: &str = r#"
-name = "compose"
-hypothesis = "kills and network cuts lose no order"
-cluster = { nodes = 3 }
-phases = { warm_up = "1s", faults = "22s", settle = "3s" }
-clients = { attempt_deadline = "3s" }
-traffic = { like = "ordinary", orders = "15/s" }
-required = { kill-leader = 1, isolate-leader = 1 }
-
-[faults]
-at = [{ kind = "FIRST", at = "100ms", lasts = "5s" }, { kind = "SECOND", at = "13s", lasts = "5s" }]
-"#;
+fn scenario([first, second]: [&str; 2]) -> ScenarioBuilder {
+    ScenarioBuilder::new("compose", "kills and network cuts lose no order")
+        .phases("1s", "22s", "3s")
+        .with("clients.attempt_deadline = '3s'")
+        .ordinary_traffic("15/s")
+        .required_fault(first, "100ms", "5s")
+        .required_fault(second, "13s", "5s")
+}
 
 #[track_caller]
 fn stdout(output: Output) -> String {
@@ -120,7 +117,7 @@ impl Project {
     }
 
     fn drill(&self, [first, second]: [&str; 2]) {
-        std::fs::write(self.path("drill.toml"), SCENARIO.replace("FIRST", first).replace("SECOND", second)).unwrap();
+        std::fs::write(self.path("drill.toml"), scenario([first, second]).to_string()).unwrap();
         self.cli("health --wait");
         let printed = stdout(self.tool(&["run", "drill.toml", "--confirm", "stampede", "--fail-on", "safety", "--out", first]));
         assert_eq!(verdict::broken(&self.path(first)), Vec::<String>::new(), "{printed}");

@@ -17,88 +17,42 @@ use stampede_chaos::host::undo::{is_mounted, scan};
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
+use crate::support::scenario::ScenarioBuilder;
 use crate::support::{Killed, TOOL, exclusive, node_program, shared, until, verdict};
 
-/// Seven seconds of light traffic; one leader is killed, and one is stopped gracefully.
-const SHORT: &str = r#"
-name = "short"
-hypothesis = "a short drill holds"
+/// Seven seconds of light traffic, without faults.
+fn without_faults() -> ScenarioBuilder {
+    let rest = r#"
+        traffic.shares = { cancel = "4%", repeated_notice = "10%", ask_order = "20%", verify_serial = "10%" }
+        # Narrower than the gap between the faults, or the drill could not fail and would be inconclusive.
+        bounds = { first_success = "2s", p99_back = "2s", p99_floor = "500ms", whole_again = "1s" }
+    "#;
+    ScenarioBuilder::new("short", "a short drill holds")
+        .long_election_timeouts()
+        .long_deadline()
+        .phases("1s", "5s", "1s")
+        .steady_traffic()
+        .with(rest)
+}
 
-[cluster]
-nodes = 3
+/// One fault of this kind, after which a leader is stopped gracefully.
+fn starting_with(kind: &str) -> ScenarioBuilder {
+    without_faults().required_fault(kind, "100ms", "200ms").required_fault("stop-leader", "2500ms", "200ms")
+}
 
-# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
-[cluster.config.raft]
-heartbeat = "50ms"
-election_timeout_min = "400ms"
-election_timeout_max = "800ms"
+fn short() -> ScenarioBuilder {
+    starting_with("kill-leader")
+}
 
-[phases]
-warm_up = "1s"
-faults = "5s"
-settle = "1s"
-
-# Unoptimised nodes on a busy machine would miss the default, and the retries would swamp them.
-[clients]
-attempt_deadline = "2s"
-
-[traffic]
-arrivals = "steady"
-orders = "30/s"
-stamps_per_order_min = 1
-stamps_per_order_max = 3
-accounts = 100
-payment_window = "1s"
-think_time_max = "50ms"
-notice_delay_max = "50ms"
-repeat_delay_max = "200ms"
-
-[traffic.shares]
-through_stream = "40%"
-cancel = "4%"
-repeated_notice = "10%"
-ask_order = "20%"
-verify_serial = "10%"
-
-[[traffic.series]]
-code = "EM1"
-first_number = 1
-capacity = 100000
-face_value_idr = 10000
-share = "100%"
-
-[[faults.at]]
-kind = "kill-leader"
-at = "100ms"
-lasts = "200ms"
-
-[[faults.at]]
-kind = "stop-leader"
-at = "2500ms"
-lasts = "200ms"
-
-[required]
-kill-leader = 1
-stop-leader = 1
-
-# Narrower than the gap between the faults, or the drill could not fail and would be inconclusive.
-[bounds]
-first_success = "2s"
-p99_back = "2s"
-p99_floor = "500ms"
-whole_again = "1s"
-"#;
-
-/// `SHORT` with the traffic and the long leader pause that provoke each failure of September 2024.
-fn provoking() -> String {
-    let pause = "[[faults.at]]\nkind = \"pause-leader\"\nat = \"4500ms\"\nlasts = \"2s\"\n\n[required]\npause-leader = 1";
-    let shares = "[traffic.shares]\ndouble_payment = \"10%\"\nstamp = \"90%\"\nsettle_refund = \"80%\"";
-    SHORT
-        .replace("[cluster]", "provokes = [\"burned-stamp\", \"unreachable\"]\n\n[cluster]")
-        .replace("faults = \"5s\"", "faults = \"8s\"")
-        .replace("attempt_deadline = \"2s\"", "attempt_deadline = \"600ms\"")
-        .replace("[traffic.shares]", shares)
-        .replace("[required]", pause)
+/// [`short`] with the traffic and the long leader pause that provoke each failure of September 2024.
+fn provoking() -> ScenarioBuilder {
+    let changes = r#"
+        provokes = ["burned-stamp", "unreachable"]
+        phases.faults = "8s"
+        clients.attempt_deadline = "600ms"
+        traffic.shares = { double_payment = "10%", stamp = "90%", settle_refund = "80%" }
+    "#;
+    short().with(changes).required_fault("pause-leader", "4500ms", "2s")
 }
 
 /// A running drill. Its nodes exit when the tool does.
@@ -110,15 +64,15 @@ struct Drill {
 }
 
 impl Drill {
-    fn start(scenario: &str) -> Self {
+    fn start(scenario: &ScenarioBuilder) -> Self {
         Self::start_with(scenario, &[])
     }
 
-    fn start_with(scenario: &str, arguments: &[&str]) -> Self {
+    fn start_with(scenario: &ScenarioBuilder, arguments: &[&str]) -> Self {
         node_program();
         let folder = tempfile::tempdir().unwrap();
         let (file, run) = (folder.path().join("short.toml"), folder.path().join("run"));
-        std::fs::write(&file, scenario).unwrap();
+        std::fs::write(&file, scenario.to_string()).unwrap();
         let mut command = Command::new(TOOL);
         command
             .args(["run", "--seed", "1", "--out"])
@@ -192,7 +146,7 @@ fn is_gone(pid: i32) -> bool {
 #[test]
 fn short_drill_holds_and_recheck_agrees() {
     let _machine = shared();
-    let mut drill = Drill::start(SHORT);
+    let mut drill = Drill::start(&short());
     let printed = drill.has_held();
     let (verdict, run) = (drill.verdict(), &drill.run);
     assert_eq!((&verdict["schema"], &verdict["scenario"], &verdict["seed"]), (&1.into(), &"short".into(), &1.into()));
@@ -236,8 +190,9 @@ fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
 #[test]
 fn wiped_follower_rejoins_as_a_new_voter() {
     let _machine = shared();
-    let longer = SHORT.replace("faults = \"5s\"", "faults = \"10s\"").replace("at = \"2500ms\"", "at = \"7s\"");
-    let mut drill = Drill::start(&longer.replace("kill-leader", "lose-disk-follower"));
+    let faults =
+        without_faults().required_fault("lose-disk-follower", "100ms", "200ms").required_fault("stop-leader", "7s", "200ms");
+    let mut drill = Drill::start(&faults.with("phases.faults = '10s'"));
     drill.has_held();
 
     let records = HistoryReader::open(&drill.run.join("history.bin")).unwrap().map(Result::unwrap);
@@ -278,8 +233,10 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
     prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
     // Give Prometheus time to start: it sees no increase for a fault that fired before its first
     // scrape.
-    let unhurried =
-        SHORT.replace("warm_up = \"1s\"", "warm_up = \"8s\"").replacen("lasts = \"200ms\"", "lasts = \"1500ms\"", 1);
+    let unhurried = without_faults()
+        .with("phases.warm_up = '8s'")
+        .required_fault("kill-leader", "100ms", "1500ms")
+        .required_fault("stop-leader", "2500ms", "200ms");
     let mut drill = Drill::start_with(&unhurried, &["--metrics", &format!("127.0.0.1:{port}")]);
     let kinds = ["kill-leader", "stop-leader"];
     prometheus.wait_for("the run is scraped", "stampede_drill_info", |series| series.len() == 1);
@@ -302,7 +259,7 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
 #[test]
 fn interrupt_exits_130_and_leaves_no_process() {
     let _machine = shared();
-    let mut drill = Drill::start(SHORT);
+    let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
     drill.signal(Signal::SIGINT);
@@ -313,7 +270,7 @@ fn interrupt_exits_130_and_leaves_no_process() {
 #[test]
 fn nodes_exit_when_the_tool_is_killed() {
     let _machine = shared();
-    let mut drill = Drill::start(SHORT);
+    let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
     drill.signal(Signal::SIGKILL);
@@ -324,7 +281,7 @@ fn nodes_exit_when_the_tool_is_killed() {
 #[test]
 fn tripped_guard_exits_4_and_leaves_no_process() {
     let _machine = shared();
-    let mut drill = Drill::start(&format!("{SHORT}\n[guards]\ndisk = \"1KiB\"\n"));
+    let mut drill = Drill::start(&short().with("guards.disk = '1KiB'"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
@@ -335,8 +292,8 @@ fn tripped_guard_exits_4_and_leaves_no_process() {
 fn money_at_risk_guard_exits_4() {
     let _machine = shared();
     // No clerk refunds the double payments, and the guard has enough time on any machine.
-    let owing = SHORT.replace("cancel = \"4%\"", "double_payment = \"50%\"").replace("faults = \"5s\"", "faults = \"60s\"");
-    let mut drill = Drill::start(&format!("{owing}\n[guards]\nmoney_at_risk = {{ above_idr = 10000, lasts = \"500ms\" }}\n"));
+    let owing = short().with("traffic.shares = { cancel = '0%', double_payment = '50%' }").with("phases.faults = '60s'");
+    let mut drill = Drill::start(&owing.with("guards.money_at_risk = { above_idr = 10000, lasts = '500ms' }"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     drill.tool.stdout.take().unwrap().read_to_string(&mut said).unwrap();
@@ -348,7 +305,7 @@ fn money_at_risk_guard_exits_4() {
 #[test]
 fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
     let _machine = shared();
-    let mut drill = Drill::start(&format!("{}\n[guards]\nquorum_margin = 0\n", SHORT.replace("kill-leader", "kill-all")));
+    let mut drill = Drill::start(&starting_with("kill-all").with("guards.quorum_margin = 0"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     let mut printed = String::new();
@@ -366,7 +323,7 @@ fn failed_injection_exits_3_without_a_verdict() {
     if !has_disks() {
         return;
     }
-    let mut drill = Drill::start(&SHORT.replace("kill-leader", "power-cut-all"));
+    let mut drill = Drill::start(&starting_with("power-cut-all"));
     let nodes = drill.run.parent().unwrap().canonicalize().unwrap().join("run/nodes");
     let mut until_mounted = |nodes_disks: [u16; 2], wanted: bool| {
         let at = |node: &u16| nodes.join(format!("node-{node}/disk"));

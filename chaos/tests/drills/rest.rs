@@ -7,11 +7,11 @@ use std::process::Command;
 use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
 
-use crate::scenarios_hold::{BASE, run_safely};
+use crate::scenarios_hold::{base, run_scenario};
 use crate::support::{TOOL, shared};
 
 /// Every kind of call is frequent, so that a few hundred buyers make each through REST.
-const KILL_WITH_REST: &str = r#"
+const REST_SHARES: &str = r#"
 [traffic.shares]
 through_rest = "50%"
 through_stream = "0%"
@@ -22,17 +22,6 @@ ask_payment = "30%"
 verify_serial = "30%"
 fee = "20%"
 reversal = "10%"
-
-[phases]
-warm_up = "2s"
-faults = "5s"
-settle = "2s"
-
-[faults]
-at = [{ kind = "kill-leader", at = "500ms", lasts = "2s" }]
-
-[required]
-kill-leader = 1
 "#;
 
 fn kind(request: &Request) -> String {
@@ -42,8 +31,8 @@ fn kind(request: &Request) -> String {
 #[test]
 fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
     let _machine = shared();
-    let scenario = format!("{BASE}{KILL_WITH_REST}").replace("[clients]", "[clients]\ndeadline_on_wire = '50%'");
-    let (_evidence, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
+    let scenario = base().with(REST_SHARES).with("clients.deadline_on_wire = '50%'").phases("2s", "5s", "2s");
+    let (_evidence, run) = run_scenario(&scenario.required_fault("kill-leader", "500ms", "2s"));
 
     let (mut rest_calls, mut last_of_session) = (HashMap::new(), HashMap::<u32, Invoke>::new());
     let (mut answered, mut retries) = (BTreeSet::new(), BTreeSet::new());

@@ -14,37 +14,19 @@ use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
 
 use crate::support::requires::{has_disks, has_groups};
+use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program, shared, verdict};
 
 /// Light traffic. The guards end a run that hangs.
-pub const BASE: &str = r#"
-name = "short"
-hypothesis = "nothing is lost, doubled or wrong, and service comes back"
-
-[cluster]
-nodes = 3
-
-# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
-[cluster.config.raft]
-heartbeat = "50ms"
-election_timeout_min = "400ms"
-election_timeout_max = "800ms"
-# Snapshots and purges happen during the run, so that a fault can interrupt one.
-snapshot_after_entries = 200
-entries_kept_after_snapshot = 100
-
-# Unoptimised nodes on a busy machine would miss the default, and the retries would swamp them.
-[clients]
-attempt_deadline = "2s"
-
-[traffic]
-like = "ordinary"
-orders = "30/s"
-
-[guards]
-wall_time = "5min"
-no_contact = "1min"
-"#;
+pub fn base() -> ScenarioBuilder {
+    ScenarioBuilder::new("short", "nothing is lost, doubled or wrong, and service comes back")
+        .long_election_timeouts()
+        // Snapshots and purges happen during the run, so that a fault can interrupt one.
+        .with("cluster.config.raft = { snapshot_after_entries = 200, entries_kept_after_snapshot = 100 }")
+        .long_deadline()
+        .ordinary_traffic("30/s")
+        .with("guards = { wall_time = '5min', no_contact = '1min' }")
+}
 
 /// A temporary folder that is kept if the test fails.
 pub struct Evidence(TempDir);
@@ -60,7 +42,7 @@ impl Drop for Evidence {
 
 /// Runs the tool in a new folder, and asserts that it made one run and that safety held in it.
 /// Returns the folder and the run in it.
-pub fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
+fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
     node_program();
     let evidence = Evidence(tempfile::tempdir().unwrap());
     let folder = evidence.0.path();
@@ -78,10 +60,14 @@ pub fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, Path
     (evidence, run.clone())
 }
 
+/// [`run_safely`] for this scenario, with seed 1.
+pub fn run_scenario(scenario: &ScenarioBuilder) -> (Evidence, PathBuf) {
+    run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1"])
+}
+
 /// A drill whose fault phase has this length and these faults.
 fn drill(length: &str, faults: &str) -> (Evidence, PathBuf) {
-    let scenario = format!("{BASE}\n[phases]\nwarm_up = \"1s\"\nfaults = \"{length}\"\nsettle = \"2s\"\n{faults}");
-    run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"])
+    run_scenario(&base().phases("1s", length, "2s").with(faults))
 }
 
 #[test]
@@ -105,10 +91,8 @@ fn kill_during_leadership_transfer_loses_nothing() {
 #[test]
 fn prefilled_requests_are_replayed_after_a_restart() {
     let _machine = shared();
-    let scenario = BASE.replace("[traffic]", "[traffic]\nprefill = 300");
     let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
-    let scenario = format!("{scenario}\n[phases]\nwarm_up = '1s'\nfaults = '4s'\nsettle = '2s'\n{faults}");
-    let (_evidence, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
+    let (_evidence, run) = run_scenario(&base().with("traffic.prefill = 300").phases("1s", "4s", "2s").with(faults));
     let (mut prefilled, mut retried, mut is_prefill) = (std::collections::BTreeSet::new(), 0, true);
     for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
         match record.unwrap() {
@@ -154,9 +138,8 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     let _machine = exclusive();
     // The built-in scenario, with the light traffic and the timeouts of the other tests.
     let mut scenario: toml::Table = toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
-    let base =
-        BASE.replace("nodes = 3", "nodes = 3\ntls = true").replace("[traffic]", "[traffic]\nshares.through_rest = '30%'");
-    scenario.extend(toml::from_str::<toml::Table>(&base).unwrap());
+    let light = base().with("cluster.tls = true").with("traffic.shares.through_rest = '30%'");
+    scenario.extend(toml::from_str::<toml::Table>(&light.to_string()).unwrap());
     assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
     let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--keep-data"]);
     assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());
@@ -176,17 +159,8 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
 fn member_is_replaced_over_tls() {
     let _machine = shared();
     // With roles, the log also records who asked for each membership change.
-    let faults = r#"
-        [phases]
-        warm_up = "1s"
-        faults = "6s"
-        settle = "2s"
-        [faults]
-        at = [{ kind = "lose-disk-follower", at = "100ms", lasts = "200ms" }]
-        [required]
-        lose-disk-follower = 1
-    "#;
-    let (_folder, run) = run_safely(Some(&format!("{BASE}{faults}")), &["run", "short.toml", "--seed", "1", "--tls"]);
+    let scenario = base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
+    let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--tls"]);
     let kept = std::fs::read_to_string(RunFolder::open(&run).unwrap().scenario()).unwrap();
     assert!(Scenario::parse(&kept).unwrap().cluster.tls, "`shrink` starts from this file");
 }
@@ -256,10 +230,8 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
 /// Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
 fn rehearse(disaster: &str) -> RestoreFacts {
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
-    let base = BASE.replace("[traffic]\n", "[traffic]\nthink_time_max = \"4s\"\npayment_window = \"9s\"\n");
-    let phases = "[phases]\nwarm_up = \"3s\"\nfaults = \"16s\"\nsettle = \"2s\"";
-    let scenario = format!("{base}\n{phases}\n[disaster]\nat = \"1s\"\nlag = \"2s\"\n{disaster}");
-    let (_folder, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
+    let scenario = base().with("traffic = { think_time_max = '4s', payment_window = '9s' }").phases("3s", "16s", "2s");
+    let (_folder, run) = run_scenario(&scenario.with(&format!("[disaster]\nat = '1s'\nlag = '2s'\n{disaster}")));
     RestoreFacts::read(&RunFolder::open(&run).unwrap()).unwrap().expect("the cluster was restored")
 }
 
@@ -281,8 +253,12 @@ fn recovery_from_a_lost_majority_loses_only_what_it_announces() {
 #[test]
 fn reconciliation_recovers_the_payments_of_an_outage() {
     let _machine = shared();
-    let traffic = "[traffic]\nthink_time_max = \"2s\"\nnotice_retry_max = \"1s\"\nreconcile = true\n";
-    let rest = r#"
+    let traffic = r#"
+        [traffic]
+        think_time_max = "2s"
+        notice_retry_max = "1s"
+        reconcile = true
+
         [traffic.shares]
         through_webhook = "70%"
         fee = "40%"
@@ -292,22 +268,8 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
         wrong_settlement = "30%"
         seller_fault = "5%"
         lost_notice = "10%"
-
-        [phases]
-        warm_up = "3s"
-        faults = "6s"
-        settle = "2s"
-
-        [[faults.at]]
-        kind = "kill-all"
-        at = "1s"
-        lasts = "3s"
-
-        [required]
-        kill-all = 1
     "#;
-    let (_folder, run) =
-        run_safely(Some(&(BASE.replace("[traffic]\n", traffic) + rest)), &["run", "short.toml", "--seed", "1"]);
+    let (_folder, run) = run_scenario(&base().with(traffic).phases("3s", "6s", "2s").required_fault("kill-all", "1s", "3s"));
     let verdict: Verdict = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     assert!(verdict.payments_recovered > Some(0), "{:?}", verdict.payments_recovered);
     let sampled = history(&run).filter_map(|record| if let Record::Status(sample) = record { sample.totals } else { None });

@@ -6,61 +6,33 @@ use std::process::Command;
 use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{RunFacts, RunFolder};
 
+use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program};
 
 /// No machine serves this upper limit, and no election meets this bound on the first write.
-const SCENARIO: &str = r#"
-name = "sized"
-hypothesis = "a drill that fits the machine is safe, and misses an impossible objective"
-
-[cluster]
-nodes = 3
-
-[phases]
-warm_up = "1s"
-faults = "3s"
-settle = "1s"
-
-[traffic]
-arrivals = "steady"
-orders = "100000/s"
-capacity_share = "20%"
-stamps_per_order_min = 1
-stamps_per_order_max = 3
-accounts = 1000
-payment_window = "2s"
-think_time_max = "50ms"
-notice_delay_max = "50ms"
-repeat_delay_max = "200ms"
-
-[traffic.shares]
-through_stream = "40%"
-
-[[traffic.series]]
-code = "EM1"
-first_number = 1
-capacity = 10000000
-face_value_idr = 10000
-share = "100%"
-
-[[faults.at]]
-kind = "kill-leader"
-at = "100ms"
-lasts = "200ms"
-
-[required]
-kill-leader = 1
-
-[bounds]
-first_success = "1ms"
-"#;
+fn scenario() -> ScenarioBuilder {
+    let traffic = r#"
+        [traffic]
+        orders = "100000/s"
+        capacity_share = "20%"
+        accounts = 1000
+        payment_window = "2s"
+        series = [{ code = "EM1", first_number = 1, capacity = 10000000, face_value_idr = 10000, share = "100%" }]
+    "#;
+    ScenarioBuilder::new("sized", "a drill that fits the machine is safe, and misses an impossible objective")
+        .phases("1s", "3s", "1s")
+        .steady_traffic()
+        .with(traffic)
+        .required_fault("kill-leader", "100ms", "200ms")
+        .with("bounds.first_success = '1ms'")
+}
 
 #[test]
 fn load_scales_to_capacity_and_missed_objectives_exit_0() {
     let _machine = exclusive();
     node_program();
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("sized.toml"), SCENARIO).unwrap();
+    fs::write(folder.path().join("sized.toml"), scenario().to_string()).unwrap();
     let arguments = ["run", "sized.toml", "--seed", "1", "--out", "run", "--fail-on", "safety"];
     let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
     let [printed, progress] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());

@@ -185,14 +185,10 @@ fn restore_on_panic(is_taken: Arc<AtomicBool>) {
 mod tests {
     use super::*;
 
-    const IN_A_TERMINAL: &str = "STAMPEDE_TEST_IN_A_TERMINAL";
-
-    /// Helper that the next test runs in a terminal: a task panics while the view is open.
+    /// A task panics while the view is open.
     #[test]
+    #[ignore = "needs a terminal: panic_restores_the_terminal_before_printing runs it in one"]
     fn in_a_terminal() {
-        if std::env::var_os(IN_A_TERMINAL).is_none() {
-            return;
-        }
         let screen = Screen::take().unwrap();
         assert!(
             thread::spawn(|| if true {
@@ -209,15 +205,11 @@ mod tests {
     #[test]
     fn panic_restores_the_terminal_before_printing() {
         let folder = tempfile::tempdir().unwrap();
-        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact run::tui::screen::tests::in_a_terminal --nocapture; \
-                    echo code $?; stty -a > after";
+        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact run::tui::screen::tests::in_a_terminal \
+                    --ignored --nocapture; echo code $?; stty -a > after";
         let mut script = std::process::Command::new("script");
         script.args(["--quiet", "--command", test, "/dev/null"]).stdin(std::process::Stdio::null()).current_dir(&folder);
-        script
-            .env("TEST", std::env::current_exe().unwrap())
-            .env("SHELL", "/bin/sh")
-            .env(IN_A_TERMINAL, "1")
-            .env("TERM", "xterm-256color");
+        script.env("TEST", std::env::current_exe().unwrap()).env("SHELL", "/bin/sh").env("TERM", "xterm-256color");
         let printed = String::from_utf8_lossy(&script.output().unwrap().stdout).into_owned();
         let (view, after) = printed.split_once("\x1b[?1049l").expect("it is given back");
         assert!(view.contains("\x1b[?1049h") && after.contains("on purpose") && after.contains("code 0"), "{printed}");

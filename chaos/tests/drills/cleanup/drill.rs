@@ -9,31 +9,16 @@ use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 use stampede_chaos::host::undo::{ProcessIdentity, Undo, pending, scan};
 
+use crate::support::scenario::ScenarioBuilder;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};
 
-/// The common start of these scenarios.
-const QUIET_DAY: &str = r#"
-name = "killed"
-hypothesis = "the tool is killed in the middle of it"
-
-[cluster]
-nodes = 3
-
-# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
-[cluster.config.raft]
-heartbeat = "50ms"
-election_timeout_min = "400ms"
-election_timeout_max = "800ms"
-
-[phases]
-warm_up = "1s"
-faults = "20s"
-settle = "1s"
-
-[traffic]
-like = "ordinary"
-orders = "20/s"
-"#;
+/// The part that all these scenarios share.
+fn quiet_day() -> ScenarioBuilder {
+    ScenarioBuilder::new("killed", "the tool is killed in the middle of it")
+        .long_election_timeouts()
+        .phases("1s", "20s", "1s")
+        .ordinary_traffic("20/s")
+}
 
 /// A stub node that ignores SIGTERM and the closing of its standard input.
 pub const STUBBORN_NODE: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
@@ -54,7 +39,7 @@ impl Drill {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
         let (file, run) = (root.join("scenario.toml"), root.join("run"));
-        std::fs::write(&file, [QUIET_DAY, rest].concat()).unwrap();
+        std::fs::write(&file, quiet_day().with(rest).to_string()).unwrap();
         let said = std::fs::File::create(root.join("said")).unwrap();
         let mut command = Command::new(TOOL);
         command.args(["run", "--seed", "1", "--out"]).args([&run, &file]).current_dir(&root);

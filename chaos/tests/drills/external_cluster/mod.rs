@@ -15,79 +15,35 @@ use stampede_chaos::history::{HistoryReader, ProcessStep, Record, RunFacts, RunF
 use stampede_chaos::host::undo::{Undo, pending};
 
 use crate::support::proxy::Relays;
+use crate::support::scenario::{LONG_ELECTION_TIMEOUTS, ScenarioBuilder};
 use crate::support::{Killed, TOOL, node_program, shared, until, verdict, watchdog_of};
 
-/// Ten seconds of light traffic, some of it by REST and webhook; one leader killed, one paused.
-const SHORT: &str = r#"
-name = "found"
-hypothesis = "a cluster that runs already holds"
+/// Light traffic, some of it by REST and webhook, with a fault phase of this length.
+fn without_faults(length: &str) -> ScenarioBuilder {
+    let shares = r#"
+        [traffic.shares]
+        through_rest = "30%"
+        through_webhook = "20%"
+        forged_notice = "10%"
+        repeated_notice = "10%"
+        ask_order = "20%"
+        verify_serial = "10%"
+    "#;
+    ScenarioBuilder::new("found", "a cluster that runs already holds")
+        .long_deadline()
+        .phases("1s", length, "3s")
+        .steady_traffic()
+        .with(shares)
+}
 
-[cluster]
-nodes = 3
-
-[phases]
-warm_up = "1s"
-faults = "FAULTS"
-settle = "3s"
-
-# Unoptimised nodes on a busy machine would miss the default, and the retries would swamp them.
-[clients]
-attempt_deadline = "2s"
-
-[traffic]
-arrivals = "steady"
-orders = "30/s"
-stamps_per_order_min = 1
-stamps_per_order_max = 3
-accounts = 100
-payment_window = "1s"
-think_time_max = "50ms"
-notice_delay_max = "50ms"
-repeat_delay_max = "200ms"
-
-[traffic.shares]
-through_stream = "40%"
-through_rest = "30%"
-through_webhook = "20%"
-forged_notice = "10%"
-repeated_notice = "10%"
-ask_order = "20%"
-verify_serial = "10%"
-
-[[traffic.series]]
-code = "EM1"
-first_number = 1
-capacity = 100000
-face_value_idr = 10000
-share = "100%"
-
-[[faults.at]]
-kind = "kill-leader"
-at = "100ms"
-lasts = "200ms"
-
-[[faults.at]]
-kind = "pause-leader"
-at = "3s"
-lasts = "PAUSE"
-
-[required]
-kill-leader = 1
-pause-leader = 1
-
-[bounds]
-first_success = "2s"
-p99_back = "2s"
-p99_floor = "500ms"
-"#;
-
-/// With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
-const RAFT: &str = r#"
-[raft]
-heartbeat = "50ms"
-election_timeout_min = "400ms"
-election_timeout_max = "800ms"
-"#;
+/// A leader kill, followed by a fault of this kind and duration.
+fn kill_then(kind: &str, lasts: &str, length: &str) -> String {
+    without_faults(length)
+        .required_fault("kill-leader", "100ms", "200ms")
+        .required_fault(kind, "3s", lasts)
+        .with("bounds = { first_success = '2s', p99_back = '2s', p99_floor = '500ms' }")
+        .to_string()
+}
 
 /// An operator's control script, called as `sh control kill 2`.
 const CONTROL: &str = r#"
@@ -169,7 +125,8 @@ impl ExternalCluster {
                     "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n\n[cluster]\nname = \"found\"\nmembers = [{members}]\n\n\
                      [listen]\nclient = \"{client}\"\npeer = \"{peer}\"\nadmin = \"{admin}\"\nmetrics = \"{metrics}\"\n\
                      webhook = \"{webhook}\"\n\n[serials]\nkey_file = \"serial.key\"\n\n[gateways]\n\
-                     midtrans_keys_file = \"midtrans.keys\"\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}{settings}"
+                     midtrans_keys_file = \"midtrans.keys\"\nxendit_tokens_file = \"xendit.tokens\"\n\
+                     [raft]{LONG_ELECTION_TIMEOUTS}{settings}"
                 ),
             );
             let control = root.join("control");
@@ -204,7 +161,7 @@ impl ExternalCluster {
     }
 
     fn run(&self, [faults, pause]: [&str; 2], name: &str) -> Command {
-        self.run_scenario(&SHORT.replace("FAULTS", faults).replace("PAUSE", pause), name)
+        self.run_scenario(&kill_then("pause-leader", pause, faults), name)
     }
 
     fn run_scenario(&self, text: &str, name: &str) -> Command {
@@ -291,7 +248,7 @@ fn commands_isolate_the_leader_and_heal_every_link() {
     let _machine = shared();
     let found = ExternalCluster::start();
     // The partition is required, so the run passes only if it took effect.
-    let scenario = SHORT.replace("FAULTS", "7s").replace("PAUSE", "3s").replace("pause-leader", "isolate-leader");
+    let scenario = kill_then("isolate-leader", "3s", "7s");
     let output = found.run_scenario(&scenario, "run").output().unwrap();
     let run = found.root.join("run");
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));

@@ -5,6 +5,9 @@ mod lock;
 pub mod prometheus;
 pub mod proxy;
 pub mod requires;
+pub mod scenario;
+#[path = "../../../../tests/support/skip.rs"]
+mod skip;
 pub mod stub_node;
 pub mod verdict;
 

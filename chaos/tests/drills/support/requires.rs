@@ -7,15 +7,7 @@ use stampede_chaos::host::{disk, network, resources};
 use stampede_chaos::scenario::BackEnd;
 
 use super::TOOL;
-
-/// Reports that a test is skipped because this machine lacks something.
-///
-/// # Panics
-/// With `CI=true`, where every test must run.
-pub fn skip(missing: &str) {
-    assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, but this machine lacks {missing}");
-    eprintln!("skipped: this machine lacks {missing}");
-}
+use super::skip::skip;
 
 fn has(what: &str, probe: impl FnOnce(&Path) -> anyhow::Result<()>) -> bool {
     let folder = tempfile::tempdir().unwrap();

@@ -96,9 +96,9 @@ impl LiveCluster {
     }
 }
 
-/// The traffic of [`SHORT`] with other faults, in a fault phase of this length.
+/// The usual traffic with these faults, in a fault phase of this length.
 pub(super) fn scenario(length: &str, faults: &str) -> String {
-    format!("{}{faults}", SHORT.split_once("[[faults.at]]").unwrap().0.replace("FAULTS", length))
+    without_faults(length).with(faults).to_string()
 }
 
 fn records(run: &Path) -> impl Iterator<Item = Record> {
@@ -124,11 +124,10 @@ fn assert_has_none_of(secrets: &[&str], folder: &Path) {
 fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let _machine = shared();
     let live = LiveCluster::start(node_program().to_str().unwrap());
-    let faults = SHORT.replace("FAULTS", "7s").replace("PAUSE", "2s");
     let ([first, second], purchases) = live.with_customer(|| {
-        let first = live.drill_safely(&faults, "first");
+        let first = live.drill_safely(&kill_then("pause-leader", "2s", "7s"), "first");
         std::fs::write(live.0.root.join("supervised"), "").unwrap();
-        [first, live.drill_safely(&faults.replace("pause-leader", "isolate-leader"), "second")]
+        [first, live.drill_safely(&kill_then("isolate-leader", "2s", "7s"), "second")]
     });
     let first_sample = records(&first).find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
     assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
