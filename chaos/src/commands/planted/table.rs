@@ -71,7 +71,8 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
 fn line(row: &Row) -> String {
     let by: Vec<String> = row.by.keys().cloned().collect();
     let median = row.median_s().map_or_else(|| "-".to_owned(), |median| median.to_string());
-    format!("| {} {} | `{}` | {} | {} times | {median} |", row.number, row.what, row.scenario, by.join(", "), row.seconds.len())
+    let found = if row.seconds.len() == 1 { "once".to_owned() } else { format!("{} times", row.seconds.len()) };
+    format!("| {} {} | `{}` | {} | {found} | {median} |", row.number, row.what, row.scenario, by.join(", "))
 }
 
 #[cfg(test)]
@@ -90,15 +91,17 @@ mod tests {
     #[test]
     fn update_replaces_only_the_given_rows() {
         let old = format!(
-            "# Title\n{BEGIN}| bug |\n|---|\n| 2 old | `a` | V1 | 1 times | 3 |\n| 11 old | `b` | V2 | 1 times | 4 |\n{END}\nrest\n"
+            "# Title\n{BEGIN}| bug |\n|---|\n| 2 old | `a` | V1 | once | 3 |\n| 11 old | `b` | V2 | once | 4 |\n{END}\nrest\n"
         );
         let new = replaced(&old, &[row(11, &[(&["V9"], 30), (&["V1", "V9"], 10), (&["V9"], 20)])]).unwrap();
         assert!(new.starts_with("# Title\n") && new.ends_with("rest\n"), "{new}");
-        assert!(
-            new.contains("| 2 old | `a` | V1 | 1 times | 3 |\n| 11 forgets | `smoke` | V1, V9 | 3 times | 20 |\n"),
-            "{new}"
-        );
+        assert!(new.contains("| 2 old | `a` | V1 | once | 3 |\n| 11 forgets | `smoke` | V1, V9 | 3 times | 20 |\n"), "{new}");
         assert_eq!(replaced(&new, &[]).unwrap(), new, "nothing was looked for");
+    }
+
+    #[test]
+    fn single_find_is_written_as_once() {
+        assert!(line(&row(3, &[(&["V1"], 7)])).ends_with("| V1 | once | 7 |"));
     }
 
     #[test]
