@@ -65,7 +65,7 @@ TYPESCRIPT_VERSION := 5.9.3
 TYPESCRIPT := $(CACHE)/typescript-$(TYPESCRIPT_VERSION)
 BIOME_VERSION := 2.4.10
 BIOME := $(CACHE)/biome-$(BIOME_VERSION)
-PAGES := src/transport/rest/pages
+PAGES := src/transport/web
 PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed

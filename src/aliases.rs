@@ -83,6 +83,9 @@ pub(crate) mod limits {
 }
 
 pub(crate) mod operations {
+    pub mod cli {
+        pub use crate::cli::run;
+    }
     pub mod figures {
         pub use crate::operations::storage_stats::StorageSample as Answer;
         pub use crate::operations::storage_stats::StorageStatsCache as Figures;

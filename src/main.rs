@@ -1,5 +1,5 @@
-//! The `stampede` binary. It runs [`stampede::operations::cli`] with mimalloc, which costs a leader
-//! less CPU than the system allocator.
+//! The `stampede` binary. It runs the command line with mimalloc, which costs a leader less CPU
+//! than the system allocator.
 
 use std::process::ExitCode;
 

@@ -185,8 +185,10 @@ pub const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
 pub const WORKBOOK_PARTS_MAX: usize = 10_000;
 /// Sheets of a workbook, each of which is searched for the header: more than one a day for a year.
 pub const WORKBOOK_SHEETS_MAX: usize = 400;
-/// Temporary files of a reconciliation. One is in memory at a time.
+/// A reconciliation lists orders by their hash modulo this number, and then by id.
 pub const RECONCILE_PARTITIONS: usize = 128;
+/// Rows that a reconciliation sorts in memory before it spills them: about 50,000 of each side.
+pub(crate) const RECONCILE_SORT_BYTES: usize = 32 * 1024 * 1024;
 /// Difference between a payment's times in a statement and in the ledger, if it has no id to go by.
 pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;
 /// Rows of a payout file or a statement that are sent at once.

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::config::{Gateways, input};
+use super::config::Gateways;
+use crate::input;
 use crate::limits::GATEWAY_SECRETS_MAX;
 use crate::transport::gateways::{Secret, Secrets, StatusClient};
 

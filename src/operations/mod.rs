@@ -1,10 +1,12 @@
-//! Operations layer: configuration, the node's lifecycle, metrics, health probes and the CLI.
+//! Operations layer: configuration, the node's lifecycle, metrics, health, backups, restores and
+//! audit exports.
 //!
-//! This layer starts and stops the others. It contains no business rules and no Raft logic.
+//! This layer starts and stops those below it. The ledger's rules are in `domain`, and Raft is in
+//! `consensus`. Nothing here parses arguments or prints a result: that is left to `cli`.
 
+pub(crate) mod audit;
 pub mod backup;
 pub mod build;
-pub mod cli;
 pub mod config;
 pub mod disk_floor;
 pub mod exit;

@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
-use super::config::{Serials, input};
+use super::config::Serials;
 use crate::domain::KeyCheck;
 use crate::domain::serial_code::SerialKey;
 use crate::domain::serial_keys::KeyRing;
+use crate::input;
 use crate::limits::SERIAL_KEYS_MAX;
 
 /// Bytes of the key; two hexadecimal digits each in the file.
@@ -53,7 +54,7 @@ pub(super) fn list(checks: &[KeyCheck]) -> String {
 }
 
 /// Like [`read`]. `name` is the setting or flag that gave the path.
-pub(super) fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
+pub(crate) fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
     let text = input::read_file(path).map_err(|error| format!("{name}: cannot read {shown}: {error}"))?;
     let digits: String = input::content_lines(&text).flat_map(str::split_whitespace).collect();

@@ -10,12 +10,12 @@
 //!   on the admin port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
 //! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
-//!   identity and the join protocol. `snapshot_intake` receives snapshots.
+//!   identity and the join protocol.
 //!
 //! Shared parts, in the order in which a client call meets them:
 //! - [`server`]: sets up the gRPC ports, with health checks and reflection.
 //! - `connection`: accepts connections, serves HTTP/1.1 and HTTP/2, and bounds send buffers.
-//! - `rest`: turns a REST request into a gRPC call, and serves the web pages.
+//! - `rest`: turns a REST request into a gRPC call, and serves the pages of `web`.
 //! - [`security`]: TLS, authentication, and the table of who may call what.
 //! - `admission`: admission control, with concurrency limits, body limits and load shedding.
 //! - [`wire`]: deadlines, request validation and conversion to protobuf messages.
@@ -40,8 +40,8 @@ mod repeats;
 mod rest;
 pub mod security;
 pub mod server;
-mod snapshot_intake;
 pub(crate) mod throttle;
+mod web;
 pub mod wire;
 
 pub use connection::listener::Listener;

@@ -2,8 +2,11 @@
 
 use super::source::{assert_clean, files_under, read, without_tests};
 
-/// Names that the code of each layer must not use.
-const LAYERS: [(&str, &[&str]); 5] = [
+/// Names that only the command line may use: it alone knows the arguments, and prints.
+const COMMAND_LINE: [&str; 6] = ["crate::cli", "clap::", " println!", " print!", "indicatif", "comfy_table"];
+
+/// Further names that the code of each layer must not use.
+const LAYERS: [(&str, &[&str]); 8] = [
     (
         "src/domain",
         &[
@@ -11,6 +14,8 @@ const LAYERS: [(&str, &[&str]); 5] = [
             "crate::consensus",
             "crate::transport",
             "crate::operations",
+            "crate::input",
+            "crate::reconciliation",
             "crate::proto",
             "crate::clock",
             "tokio",
@@ -29,12 +34,24 @@ const LAYERS: [(&str, &[&str]); 5] = [
             "async fn",
         ],
     ),
-    ("src/storage", &["crate::consensus", "crate::transport", "crate::operations", "openraft", "tonic::"]),
+    (
+        "src/storage",
+        &[
+            "crate::consensus",
+            "crate::transport",
+            "crate::operations",
+            "crate::input",
+            "crate::reconciliation",
+            "openraft",
+            "tonic::",
+        ],
+    ),
     (
         "src/consensus",
         &[
             "crate::transport",
             "crate::operations",
+            "crate::reconciliation",
             "rocksdb",
             "tonic::",
             // Time and tasks come from the runtime, which may be a simulated one.
@@ -44,8 +61,26 @@ const LAYERS: [(&str, &[&str]); 5] = [
             "Instant::now",
         ],
     ),
-    ("src/transport", &["crate::operations", "rocksdb", "openraft::"]),
-    ("src/operations", &["rocksdb::", "openraft::"]),
+    ("src/transport", &["crate::operations", "crate::reconciliation", "rocksdb", "openraft::"]),
+    ("src/operations", &["crate::reconciliation", "rocksdb::", "openraft::"]),
+    (
+        "src/input",
+        &[
+            "crate::storage",
+            "crate::consensus",
+            "crate::transport",
+            "crate::operations",
+            "crate::reconciliation",
+            "crate::proto",
+            "tokio",
+            "tonic::",
+        ],
+    ),
+    (
+        "src/reconciliation",
+        &["crate::storage", "crate::consensus", "crate::transport", "crate::operations", "tokio", "tonic::"],
+    ),
+    ("src/cli", &["rocksdb::", "openraft::"]),
 ];
 
 /// Returns the part of a line before its comment. No string of ours contains `//` and a banned name.
@@ -72,8 +107,9 @@ fn each_layer_uses_only_lower_layers() {
     for (layer, banned) in LAYERS {
         let files = files_under(&[layer], "rs");
         assert!(!files.is_empty(), "{layer} has no files");
+        let banned = [banned, if layer == "src/cli" { &[] } else { &COMMAND_LINE }].concat();
         for path in files {
-            let found = banned_names(&read(&path), banned).into_iter();
+            let found = banned_names(&read(&path), &banned).into_iter();
             violations.extend(found.map(|(line, name)| format!("{path}:{line}: {layer} must not use `{name}`")));
         }
     }
@@ -117,5 +153,7 @@ fn drill_tool_does_not_link_the_product() {
 
 #[test]
 fn library_header_shows_the_same_layers() {
-    assert!(read("src/lib.rs").contains("transport, operations ─► consensus ─► storage ─► domain"));
+    let header = read("src/lib.rs");
+    assert!(header.contains("cli ─► operations ─► transport ─► consensus ─► storage ─► domain"));
+    assert!(header.contains("cli ─► reconciliation ─► input ─► domain"));
 }

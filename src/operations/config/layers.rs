@@ -6,12 +6,13 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::ConfigError;
 use super::profile::Profile;
 use super::schema::{KEYS, Key, SECTIONS};
 use super::security::Roles;
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
-use super::{ConfigError, input};
+use crate::input;
 use crate::transport::security::TlsMode;
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.

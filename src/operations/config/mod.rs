@@ -8,7 +8,6 @@
 //! Settings that must always be identical on all nodes are replicated, not configured.
 
 mod check;
-pub(crate) mod input;
 mod layers;
 mod print;
 mod profile;

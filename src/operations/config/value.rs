@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::input;
 use super::size::Size;
+use crate::input;
 use crate::operations::backup::location::Location;
 
 /// The values that a key accepts. Bounds are inclusive. A kind without a default is required.

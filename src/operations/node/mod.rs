@@ -11,7 +11,7 @@
 //! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
 //! supervisor restarts it, and a half-working node would be worse than a stopped one.
 
-pub(super) mod addresses;
+pub(crate) mod addresses;
 mod backups;
 pub mod fatal;
 mod join;

@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use crate::operations::config::{Config, input};
+use crate::input;
+use crate::operations::config::Config;
 
 const SECRET: &str = "<secret>";
 const IP_ADDRESS: &str = "<ip>";

@@ -12,8 +12,9 @@ use std::str::FromStr;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 
+use crate::input;
 use crate::limits;
-use crate::operations::config::{LogLevel, input};
+use crate::operations::config::LogLevel;
 
 /// The target of this program's own lines.
 const OWN_TARGET: &str = "stampede";

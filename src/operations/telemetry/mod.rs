@@ -77,7 +77,7 @@ fn write_queued_lines() {
 }
 
 /// Sends text to standard error, behind the lines logged so far.
-pub(super) fn write(text: &[u8]) {
+pub(crate) fn write(text: &[u8]) {
     if HAS_WRITER.get() == Some(&true) {
         QUEUE.push(text);
     } else {
@@ -87,7 +87,7 @@ pub(super) fn write(text: &[u8]) {
 }
 
 /// Gives the queued lines a bounded time to be written. Call it before the process exits.
-pub(super) fn flush() {
+pub(crate) fn flush() {
     QUEUE.flush(LOG_FLUSH_TIMEOUT);
 }
 
@@ -98,7 +98,7 @@ pub(super) fn dropped_lines() -> u64 {
 
 /// Sends panic messages through the queue. The default hook would block on an unread log, and a
 /// thread that never finishes panicking hides the failure.
-pub(super) fn queue_panics() {
+pub(crate) fn queue_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let (thread, backtrace) = (std::thread::current(), Backtrace::capture());
         let frames = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };

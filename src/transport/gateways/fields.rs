@@ -11,9 +11,7 @@ use sha2::{Digest, Sha256};
 use super::{Rejected, Source, malformed};
 use crate::domain::serial_code::SerialKey;
 use crate::domain::{Command, Gateway, OrderId, PaymentId, PaymentName, Rupiah};
-use crate::transport::wire::validate;
-
-pub(super) const UUID_CHARS: usize = 36;
+use crate::input::gateway::{is_reserved_order_id, parse_own_order};
 
 /// A field's value and the gateway's name for it.
 #[derive(Debug, Clone, Copy)]
@@ -56,7 +54,7 @@ impl ForeignIds {
     /// payment is recorded, the id is readable in the ledger, and the same payer may pay again.
     #[must_use]
     pub fn may_include(order: OrderId) -> bool {
-        validate::is_reserved_order_id(order)
+        is_reserved_order_id(order)
     }
 
     /// Derives an order id, which is a UUIDv8.
@@ -81,27 +79,6 @@ fn short_digest(kind: &str, digest: &[u8]) -> PaymentId {
     /// 20 of the 32 bytes: collisions are negligible even among a hundred million ids.
     const BYTES: usize = 20;
     PaymentId::new(&format!("{kind}-{}", hex::encode(&digest[..BYTES]))).expect("digits and a dash, within the limit")
-}
-
-/// Parses one of our own order ids: a UUID, optionally followed by a dash and one or two digits,
-/// which a portal appends for a second charge on the same order. More digits are not allowed,
-/// because a signature over concatenated fields could have taken them from the next field.
-pub(crate) fn parse_own_order(id: &str) -> Option<OrderId> {
-    const SUFFIX_DIGITS_MAX: usize = 2;
-    let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
-    let is_charge =
-        |digits: &str| (1..=SUFFIX_DIGITS_MAX).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
-    if !suffix.is_empty() && !suffix.strip_prefix('-').is_some_and(is_charge) {
-        return None;
-    }
-    OrderId::parse(uuid).ok()
-}
-
-/// Returns the order id with which a merchant id begins, if something else was appended to it. Only
-/// the ledger knows whether that order is ours. The payment keeps the name of a foreign one,
-/// because the rest may be personal data, and because earlier releases recorded it under that name.
-pub(crate) fn parse_extended_order(id: &str) -> Option<OrderId> {
-    OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }
 
 /// Returns the order that a merchant id names. A foreign id gets a derived order id, so its payment

@@ -30,8 +30,8 @@ use crate::counters::Counter;
 use crate::domain::{Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
 use crate::transport::errors::Failure;
 
+pub use crate::input::gateway::Source;
 pub use fields::ForeignIds;
-pub(crate) use fields::{parse_extended_order, parse_own_order};
 pub use midtrans::StatusClient;
 pub use poll::Polling;
 
@@ -177,25 +177,6 @@ pub struct MidtransSettings {
     pub unconfirmed_fee_max: Rupiah,
     /// Needs `status`.
     pub polling: Option<Polling>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
-    Midtrans,
-    Xendit,
-}
-
-impl Source {
-    pub const ALL: [Self; 2] = [Self::Midtrans, Self::Xendit];
-
-    /// Returns the name used in the URL path and in the ledger's payment names.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Midtrans => "midtrans",
-            Self::Xendit => "xendit",
-        }
-    }
 }
 
 /// Label for a gateway that is not a [`Source`].

@@ -8,7 +8,6 @@ mod discard;
 mod from_json;
 mod json_check;
 mod openapi;
-mod pages;
 mod problem;
 mod request;
 mod routes;
@@ -21,8 +20,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http_body_util::{BodyExt, Full};
-use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue, X_CONTENT_TYPE_OPTIONS};
+use http_body_util::BodyExt;
+use hyper::header::CONTENT_TYPE;
 use hyper::{Method, Request, Response, StatusCode, Version};
 use prost_reflect::DynamicMessage;
 use tonic::body::Body;
@@ -33,6 +32,7 @@ use crate::proto;
 use crate::transport::admission::body_limit::PREFIX_BYTES;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::security::{Access, Remote};
+use crate::transport::web::{self, response};
 use problem::Problem;
 use routes::{Operation, Output, Router};
 
@@ -63,7 +63,7 @@ impl Rest {
         let router = Router::new(routes::CLIENT, proto::CLIENT_DESCRIPTORS)?;
         let document = Bytes::from(format!("{:#}\n", openapi::document(router.operations())));
         let pages = move |path: &str| {
-            (path == OPENAPI_PATH).then(|| response(JSON, document.clone())).or_else(|| pages::of_client_port(path))
+            (path == OPENAPI_PATH).then(|| response(JSON, document.clone())).or_else(|| web::of_client_port(path))
         };
         Ok(Self { router, pages: Box::new(pages), access })
     }
@@ -72,7 +72,7 @@ impl Rest {
     /// A route does not match the descriptors.
     pub(crate) fn of_admin_port(access: Access) -> Result<Self, String> {
         let router = Router::new(routes::ADMIN, proto::OPERATOR_DESCRIPTORS)?;
-        Ok(Self { router, pages: Box::new(pages::of_admin_port), access })
+        Ok(Self { router, pages: Box::new(web::of_admin_port), access })
     }
 
     /// Responds to a request. `call` makes a gRPC call, whose body is still to be decoded.
@@ -147,14 +147,4 @@ async fn transcode(operation: &Operation, answer: Response<Body>) -> Result<Resp
 
 fn unreadable() -> Failure {
     Failure::new(Reason::OutcomeUnknown, "failed to convert the response to JSON")
-}
-
-/// Returns a response that no cache keeps and no browser takes for another type.
-fn response(content_type: &str, body: Bytes) -> Response<Body> {
-    let mut response = Response::new(Body::new(Full::new(body)));
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, content_type.parse().expect("our own content types are valid header values"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    response
 }

@@ -15,6 +15,7 @@ use crate::domain::{
     PaymentName, Place, PolicyTerms, Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference,
     StampNumber,
 };
+use crate::input::gateway::is_reserved_order_id;
 use crate::limits;
 use crate::proto::{admin, v1};
 use crate::transport::errors::Failure;
@@ -150,11 +151,6 @@ pub fn optional_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadFiel
         return Ok(None);
     }
     DocumentDigest::new(bytes).map(Some).field("document_sha256")
-}
-
-/// Returns whether the id is a UUIDv8, the version reserved for payments of other systems' orders.
-pub(crate) fn is_reserved_order_id(order: OrderId) -> bool {
-    uuid::Uuid::from_bytes(*order.as_bytes()).get_version_num() == 8
 }
 
 pub fn order_id(text: &str) -> Result<OrderId, BadField> {

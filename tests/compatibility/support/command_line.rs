@@ -65,7 +65,8 @@ fn implies(old: &str, new: &str) -> bool {
 fn ask_for_help(program: &str, command: &str, arguments: &[&str]) -> Output {
     let mut process = Command::new(program);
     process.args(command.split_whitespace()).args(arguments).arg("--help");
-    process.env("NO_COLOR", "1").stdin(Stdio::null()).output().unwrap()
+    // A wide terminal keeps each description on one line.
+    process.env("NO_COLOR", "1").env("COLUMNS", "10000").stdin(Stdio::null()).output().unwrap()
 }
 
 fn parser_accepts(program: &str, fact: &str) -> bool {

@@ -1,6 +1,6 @@
 //! `stampede.admin.v1.ConsoleService`: the read-only views behind the web console.
 //!
-//! The pages are in `rest::pages`, and reach this service through the REST transcoder.
+//! The pages are in `transport::web`, and reach this service through the REST transcoder.
 
 mod cluster;
 mod history;

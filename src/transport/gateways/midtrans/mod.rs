@@ -40,13 +40,12 @@ use serde_json::Value;
 use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
-use super::fields::{
-    Field, UUID_CHARS, charge_of, check_currency, order_of, parse, parse_extended_order, record_payment, whole_rupiah,
-};
+use super::fields::{Field, charge_of, check_currency, order_of, parse, record_payment, whole_rupiah};
 use super::{
     ForeignIds, Notification, NotificationIds, Rejected, ReportedReversal, ReportedStatus, Secret, Source, constant_time_eq,
 };
 use crate::domain::{OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::input::gateway::{UUID_CHARS, parse_extended_order};
 
 /// An `order_id` is unique across all payment methods.
 const EVERY_METHOD: &str = "";

@@ -30,11 +30,11 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::fields::{
-    Field, charge_of, check_currency, number_as_text, order_of, parse, parse_extended_order, parse_own_order, payment_of,
-    record_payment, whole_rupiah,
+    Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, record_payment, whole_rupiah,
 };
 use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed};
 use crate::domain::{Command, OrderId, PaymentDetails, PaymentName};
+use crate::input::gateway::{parse_extended_order, parse_own_order};
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
 

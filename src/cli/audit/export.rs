@@ -1,0 +1,128 @@
+//! `audit export`: appends audit records to a file, resuming after its last complete line.
+
+use std::path::Path;
+
+use serde_json::json;
+use tokio::time::timeout;
+use tonic::Streaming;
+
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output::progress::Progress;
+use crate::cli::output::{self, note};
+use crate::operations::audit::export::{ExportFile, Exported};
+use crate::operations::exit::{Code, Failure};
+use crate::operations::restore::source_failure;
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
+use crate::storage::offline::StoppedNode;
+
+pub(super) async fn run(global: &Global, path: &Path, from: u64, data_dir: Option<&Path>) -> Result<(), Failure> {
+    let source = Source::open(data_dir).await?;
+    let mut file = ExportFile::open(path, from)?;
+    let ended = source.read(global, file.first_index, |record| file.append(record)).await;
+    let Exported { written, head } = file.close(ended)?;
+    output::print_record(
+        global.output,
+        vec![("file", json!(path.display().to_string())), ("written", json!(written)), ("audit_head", json!(head.to_string()))],
+    );
+    Ok(())
+}
+
+enum Source {
+    Cluster,
+    Stopped(Box<StoppedNode>),
+}
+
+impl Source {
+    async fn open(data_dir: Option<&Path>) -> Result<Self, Failure> {
+        let Some(dir) = data_dir else { return Ok(Self::Cluster) };
+        let node = StoppedNode::open(dir).await.map_err(|error| source_failure(&error))?;
+        if let Some(error) = &node.log_error {
+            note!("warning: only the applied entries are exported, because {error}");
+        }
+        Ok(Self::Stopped(Box::new(node)))
+    }
+
+    /// Passes every committed record from `first` on to `take`, in order.
+    async fn read(
+        &self,
+        global: &Global,
+        first: u64,
+        mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let Self::Stopped(node) = self else { return stream_records(global, first, take).await };
+        let (mut next, end) = (first, node.committed.position().index + 1);
+        if first > end {
+            let message = format!("the node's history ends at log index {}, before {first}", end - 1);
+            return Err(Failure::new(Code::NotFound, message, "use the directory of a node that knows more, or a new file"));
+        }
+        let progress = Progress::of_entries("exporting", end - first);
+        while next < end {
+            for (index, record) in (next..end).zip(node.audit_page(next).map_err(|error| source_failure(&error))?) {
+                take(&record)?;
+                next = index + 1;
+                progress.advance(1);
+            }
+        }
+        progress.finish();
+        Ok(())
+    }
+}
+
+/// Passes every record from `first` on to `take`, in order, up to what the cluster had applied at
+/// the time of the request. If the stream breaks after making progress, it resumes at any node.
+pub(crate) async fn stream_records(
+    global: &Global,
+    first: u64,
+    mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let call = Call::read("reading the length of the log");
+    let admins = global.admins();
+    let status = admins.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
+    let progress = Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
+    let mut next = first;
+    loop {
+        let call = Call::read("exporting the audit records");
+        let request = ExportAuditRequest { from_index: next };
+        let mut records =
+            global.admins().call(&call, async |to| Client::new(to.channel()).export_audit(to.request(request)).await).await?;
+        let before = next;
+        match consume_stream(global, &mut records, &mut next, &progress, &mut take).await? {
+            StreamEnd::Complete => break,
+            StreamEnd::Interrupted(_) if next > before => {}
+            StreamEnd::Interrupted(told) => {
+                let message = format!("exporting the audit records: interrupted at log index {next}: {told}");
+                return Err(Failure::new(Code::TimedOut, message, "run the command again: it resumes where it stopped"));
+            }
+        }
+    }
+    progress.finish();
+    Ok(())
+}
+
+enum StreamEnd {
+    Complete,
+    Interrupted(String),
+}
+
+async fn consume_stream(
+    global: &Global,
+    records: &mut Streaming<ExportAuditResponse>,
+    next: &mut u64,
+    progress: &Progress,
+    take: &mut impl FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<StreamEnd, Failure> {
+    loop {
+        match timeout(global.timeout, records.message()).await {
+            Ok(Ok(Some(answer))) => {
+                take(&answer.record)?;
+                *next = answer.log_index + 1;
+                progress.advance(1);
+            }
+            Ok(Ok(None)) => return Ok(StreamEnd::Complete),
+            Ok(Err(status)) => return Ok(StreamEnd::Interrupted(status.message().to_owned())),
+            Err(_) => return Ok(StreamEnd::Interrupted(format!("no data received for {:?}", global.timeout))),
+        }
+    }
+}

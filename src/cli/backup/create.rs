@@ -1,0 +1,89 @@
+//! `backup create`: reads a pinned state from a node's admin port, and writes it to a target.
+
+use clap::Args;
+use serde_json::json;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use tokio_stream::wrappers::UnboundedReceiverStream;
+use tonic::Streaming;
+
+use super::inspect::describe;
+use super::{Steps, TargetArg};
+use crate::cli::connection::Call;
+use crate::cli::{Global, output};
+use crate::limits::{BACKUP_IDLE_TIMEOUT, BACKUP_RATE_DEFAULT};
+use crate::operations::backup::create::{Options, create};
+use crate::operations::backup::target::Target;
+use crate::operations::config::Size;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::backup_service_client::BackupServiceClient as Client;
+use crate::proto::admin::read_backup_request::Request;
+use crate::proto::admin::read_backup_response::Response;
+use crate::proto::admin::{OpenBackup, ReadBackupRequest, ReadBackupResponse};
+
+#[derive(Debug, Args)]
+pub(crate) struct CreateArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Most data to send per second; 0B means no limit
+    #[arg(long, value_name = "SIZE", default_value_t = Size::of(BACKUP_RATE_DEFAULT), value_parser = parse_size)]
+    max_rate: Size,
+    /// Send every file, even those that the target has; this repairs altered ones
+    #[arg(long)]
+    full: bool,
+    /// Back up what the node has applied, without asking a leader; recent writes may be missing
+    #[arg(long)]
+    stale: bool,
+}
+
+fn parse_size(text: &str) -> Result<Size, &'static str> {
+    text.parse().map_err(|()| "expected a size with a unit, such as 32MiB or 50MB")
+}
+
+pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failure> {
+    let target = Target::open_or_create(&args.at.target)?;
+    let (requests, mut responses) = global
+        .admins()
+        .call(&Call::read("starting the backup"), async |to| {
+            let (requests, queue) = mpsc::unbounded_channel();
+            let open = ReadBackupRequest { request: Some(Request::Open(OpenBackup { stale: args.stale })) };
+            requests.send(open).expect("the receiver is still here");
+            let started = Client::new(to.channel()).read_backup(to.request(UnboundedReceiverStream::new(queue))).await?;
+            Ok(started.map(|responses| (requests, responses)))
+        })
+        .await?;
+    // No timeout: the node first hashes its ledger. Keep-alives detect a node that is gone.
+    let Response::Header(header) = next(&mut responses).await? else { return Err(interrupted("the node sent no header")) };
+    let read = async |range| {
+        // If the call has ended, the response below says why.
+        let _ = requests.send(ReadBackupRequest { request: Some(Request::Read(range)) });
+        match timeout(BACKUP_IDLE_TIMEOUT, next(&mut responses)).await {
+            Ok(Ok(Response::Content(content))) => Ok(content),
+            Ok(Ok(Response::Header(_))) => Err(interrupted("the node sent a second header")),
+            Ok(Err(failure)) => Err(failure),
+            Err(_) => Err(interrupted("the node stopped responding")),
+        }
+    };
+    let options = Options { bytes_per_second: args.max_rate.bytes(), is_full: args.full };
+    let created = create(&target, header, read, options, &Steps::default()).await?;
+    let mut record = describe(&created.backup);
+    record.extend([("files_sent", json!(created.files_sent)), ("sent_bytes", json!(created.bytes_sent))]);
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+async fn next(responses: &mut Streaming<ReadBackupResponse>) -> Result<Response, Failure> {
+    let response = responses.message().await.map_err(|status| interrupted(&describe_status(&status)))?;
+    response.and_then(|response| response.response).ok_or_else(|| interrupted("the node ended the call"))
+}
+
+/// Adds the root cause of a broken connection, which the status message leaves out.
+fn describe_status(status: &tonic::Status) -> String {
+    let root = std::iter::successors(std::error::Error::source(status), |cause| cause.source()).last();
+    root.map_or_else(|| status.message().to_owned(), |root| format!("{}: {root}", status.message()))
+}
+
+fn interrupted(cause: &str) -> Failure {
+    let next = "no backup was made; repeat the command, which reuses the files that were sent";
+    Failure::new(Code::Failed, format!("the backup was interrupted: {cause}"), next)
+}

@@ -1,0 +1,126 @@
+//! `backup list` and `backup verify`, which only read a target.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::{Steps, TargetArg, WorkDirArg};
+use crate::cli::Global;
+use crate::cli::output::{self, Record};
+use crate::operations::backup::catalog::{self, StoredFiles};
+use crate::operations::backup::manifest::Backup;
+use crate::operations::backup::target::Target;
+use crate::operations::backup::{archive, verify};
+use crate::operations::exit::{Code, Failure};
+use crate::operations::serial_key;
+use crate::storage::offline::Replayed;
+
+const COLUMNS: [&str; 8] =
+    ["id", "cluster_name", "taken_at_ms", "log_index", "archived_through", "size_bytes", "state", "problem"];
+
+#[derive(Debug, Args)]
+pub(crate) struct VerifyArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Id of the backup, from `backup list` [default: the newest]
+    id: Option<String>,
+    /// Require that the backup is of the cluster with this id
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<String>,
+    /// Require that these files hold all serial keys of the backup and its archive; may be repeated
+    #[arg(long, value_name = "FILE")]
+    key_file: Vec<PathBuf>,
+    /// Verify the backup alone, without the archived audit records that follow it
+    #[arg(long)]
+    no_archive: bool,
+    #[command(flatten)]
+    work: WorkDirArg,
+}
+
+pub(super) fn describe(backup: &Backup) -> Record {
+    let manifest = &backup.manifest;
+    vec![
+        ("id", json!(backup.id)),
+        ("cluster_id", json!(manifest.cluster_id)),
+        ("cluster_name", json!(manifest.cluster_name)),
+        ("node", json!(manifest.node_id)),
+        ("taken_at_ms", json!(manifest.taken_at_ms)),
+        ("log_index", json!(manifest.state.log_index)),
+        ("digest", json!(manifest.state.digest)),
+        ("audit_head", json!(manifest.state.audit_head)),
+        ("key_check", json!(manifest.key_check)),
+        ("later_key_checks", json!(manifest.later_key_checks)),
+        ("files", json!(manifest.files.len())),
+        ("size_bytes", json!(manifest.size_bytes())),
+    ]
+}
+
+pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failure> {
+    let target = Target::open(&args.target)?;
+    let entries = catalog::entries(&target, &catalog::owner(&target).await?).await?;
+    let (stored, segments) = (StoredFiles::list(&target).await?, archive::segments(&target).await?);
+    let row = |(id, backup): catalog::Entry| -> Record {
+        let manifest = backup.as_ref().ok().map(|backup| &backup.manifest);
+        let problem = backup.as_ref().map_or_else(|failure| Some(failure.clone()), |backup| stored.check(backup).err());
+        let values: [Value; 8] = [
+            json!(id),
+            json!(manifest.map(|manifest| &manifest.cluster_name)),
+            json!(manifest.map(|manifest| manifest.taken_at_ms)),
+            json!(manifest.map(|manifest| manifest.state.log_index)),
+            json!(manifest.map(|manifest| archive::reach(&segments, manifest.state.log_index))),
+            json!(manifest.map(|manifest| manifest.size_bytes())),
+            json!(if problem.is_none() { "complete" } else { "unusable" }),
+            json!(problem.map(|failure| failure.message)),
+        ];
+        COLUMNS.into_iter().zip(values).collect()
+    };
+    output::print_records(global.output, &COLUMNS, entries.into_iter().map(row).collect());
+    Ok(())
+}
+
+pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Failure> {
+    let target = Target::open(&args.at.target)?;
+    let backup = catalog::find(&target, args.id.as_deref()).await?;
+    check_cluster(&backup, args.cluster_id.as_deref())?;
+    check_keys(&args.key_file, &backup, backup.manifest.key_checks())?;
+    let steps = Steps::default();
+    let (mut verifier, mut replayed) = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
+    if !args.no_archive {
+        replayed = archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
+    }
+    drop(steps);
+    let Replayed { meta, totals, keys, .. } = replayed;
+    let unpaid = totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired;
+    // The archive may contain later rotations.
+    check_keys(&args.key_file, &backup, keys.iter().map(hex::encode))?;
+    let mut record = describe(&backup);
+    record.extend([
+        ("verified_through", json!(meta.applied.map(|applied| applied.index))),
+        ("verified_audit_head", json!(meta.audit_head.to_string())),
+        ("orders", json!(unpaid + totals.orders_issued + totals.orders_voided)),
+    ]);
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+pub(super) fn check_cluster(Backup { id, manifest }: &Backup, wanted: Option<&str>) -> Result<(), Failure> {
+    let Some(wanted) = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&manifest.cluster_id)) else { return Ok(()) };
+    let message =
+        format!("backup {id} is foreign: it is of cluster {} ({}), not {wanted}", manifest.cluster_name, manifest.cluster_id);
+    Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"))
+}
+
+/// Checks that `files`, if there are any, hold the keys with the `needed` check values.
+fn check_keys(files: &[PathBuf], backup: &Backup, needed: impl Iterator<Item = String>) -> Result<(), Failure> {
+    let read = |path: &PathBuf| serial_key::read_named("--key-file", path).map(|file| hex::encode(file.key.key_check()));
+    let held: Result<Vec<_>, _> = files.iter().map(read).collect();
+    let held = held.map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
+    let missing: Vec<_> = needed.filter(|check| !held.contains(check)).collect();
+    if files.is_empty() || missing.is_empty() {
+        return Ok(());
+    }
+    let message = format!("--key-file does not hold the serial key {} of backup {}", missing.join(", "), backup.id);
+    let next = "pass one --key-file for each key of the nodes, and keep a copy of all: no code verifies without its key";
+    Err(Failure::new(Code::VerificationFailed, message, next))
+}

@@ -1,0 +1,183 @@
+//! `backup create|list|verify|prune|restore`, and `recover`, which restores from data directories.
+
+mod create;
+mod inspect;
+mod loss;
+pub(super) mod recover;
+mod restore;
+
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args, Subcommand};
+use serde_json::json;
+
+use super::output::note;
+use super::{Global, output};
+use crate::cli::output::progress::Progress;
+use crate::cli::values;
+use crate::input;
+use crate::input::typed;
+use crate::operations::backup::location::Location;
+use crate::operations::backup::prune::{self, Retention};
+use crate::operations::backup::target::Target;
+use crate::operations::backup::{Amount, Observer};
+use crate::operations::exit::Failure;
+use crate::storage::offline::ScratchDir;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum BackupCommand {
+    /// Back up the ledger of a running node; only files that the target lacks are sent
+    ///
+    /// The backup contains every write that was acknowledged before the command started. It does
+    /// not contain the serial key or the gateway secrets: keep those elsewhere. If the command is
+    /// interrupted, run it again. --timeout limits only the search for a node.
+    Create(create::CreateArgs),
+    /// List the backups in a target, oldest first
+    List(TargetArg),
+    /// Fetch a backup, check its hashes, and replay its history and the archived records after it
+    ///
+    /// Needs no running node, and changes nothing in the target. Exits with 12 if anything is
+    /// missing, truncated, altered or from another cluster.
+    Verify(inspect::VerifyArgs),
+    /// Remove old backups, and the files and archived records that no remaining backup needs
+    ///
+    /// Before it removes a backup, it verifies the newest ones until one passes, and keeps that one
+    /// too. The files of a backup in progress are kept.
+    Prune(PruneArgs),
+    /// Make the first data directory of a new cluster from a backup and the archived records
+    ///
+    /// Run it for one node, with that node's configuration. Then start all members, and run
+    /// `stampede init` on that node. Writes after the restore point are lost, so every series is
+    /// sealed unless it has a --floor. If the command is interrupted, run it again.
+    Restore(restore::RestoreArgs),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct TargetArg {
+    /// A folder, or s3://bucket/prefix with the credentials and endpoint in the AWS_* variables
+    target: Location,
+}
+
+#[derive(Debug, Args)]
+struct WorkDirArg {
+    /// Folder with room for 2.5 times one backup [default: the system's temporary folder, or
+    /// /var/tmp if that is not on a disk]
+    #[arg(long, value_name = "FOLDER")]
+    work_dir: Option<PathBuf>,
+}
+
+impl WorkDirArg {
+    fn path(&self) -> PathBuf {
+        self.work_dir.clone().or_else(ScratchDir::default_parent).unwrap_or_else(std::env::temp_dir)
+    }
+}
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("keep").required(true).multiple(true))]
+pub(super) struct PruneArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Keep this many of the newest backups
+    #[arg(long, value_name = "COUNT", group = "keep", value_parser = parse_keep_last)]
+    keep_last: Option<u16>,
+    /// Keep every backup that is at most this old, such as 30d
+    #[arg(long, value_name = "DURATION", group = "keep", value_parser = parse_keep_within)]
+    keep_within: Option<Duration>,
+    /// Show what would be removed, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    work: WorkDirArg,
+}
+
+fn parse_keep_last(text: &str) -> Result<u16, &'static str> {
+    Some(typed::count(text)?).filter(|count| *count > 0).ok_or("must be at least 1")
+}
+
+/// Refuses `6m`, which would remove half a year of backups if it was meant as months.
+fn parse_keep_within(text: &str) -> Result<Duration, String> {
+    match input::unquote(text).strip_suffix('m').and_then(|number| number.trim().parse::<u64>().ok()) {
+        Some(number) => Err(format!("may be minutes or months: write {number}min or {number}months")),
+        None => values::duration(text),
+    }
+}
+
+pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), Failure> {
+    match command {
+        BackupCommand::Create(args) => create::run(global, &args).await,
+        BackupCommand::List(args) => inspect::list(global, &args).await,
+        BackupCommand::Verify(args) => inspect::verify(global, &args).await,
+        BackupCommand::Prune(args) => prune(global, &args).await,
+        BackupCommand::Restore(args) => restore::run(global, &args).await,
+    }
+}
+
+async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
+    let target = Target::open(&args.at.target)?;
+    let retention = Retention { last: args.keep_last.map_or(0, usize::from), within: args.keep_within };
+    let pruned = prune::prune(&target, retention, args.dry_run, &args.work.path(), &Steps::default()).await?;
+    output::print_record(
+        global.output,
+        vec![
+            ("dry_run", json!(args.dry_run)),
+            ("removed", json!(pruned.removed)),
+            ("kept", json!(pruned.kept)),
+            ("in_progress", json!(pruned.in_progress)),
+            ("verified", json!(pruned.verified)),
+            ("files_removed", json!(pruned.files_removed)),
+            ("segments_removed", json!(pruned.segments_removed)),
+            ("removed_bytes", json!(pruned.bytes_removed)),
+        ],
+    );
+    Ok(())
+}
+
+/// Shows the progress of one step at a time on standard error.
+#[derive(Default)]
+struct Steps(RefCell<Option<Progress>>);
+
+impl Steps {
+    fn finish(&self) {
+        self.0.take().iter().for_each(Progress::finish);
+    }
+}
+
+impl Observer for Steps {
+    fn begin(&self, step: &'static str, total: Amount) {
+        self.finish();
+        self.0.replace(Some(match total {
+            Amount::Bytes(bytes) => Progress::of_bytes(step, bytes),
+            Amount::Entries(entries) => Progress::of_entries(step, entries),
+        }));
+    }
+
+    fn advance(&self, by: u64) {
+        self.0.borrow().iter().for_each(|progress| progress.advance(by));
+    }
+
+    fn note(&self, text: &str) {
+        self.finish();
+        note!("{text}");
+    }
+}
+
+impl Drop for Steps {
+    fn drop(&mut self) {
+        self.finish();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retention_that_may_mean_months_is_refused() {
+        assert_eq!(parse_keep_within("6m").unwrap_err(), "may be minutes or months: write 6min or 6months");
+        for (text, minutes) in [("6min", 6), ("1h 6m", 66), ("1 jam", 60)] {
+            assert_eq!(parse_keep_within(text), Ok(Duration::from_secs(minutes * 60)), "{text}");
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! `recover plan|apply`: a new cluster from the data directories that survive a lost majority.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use super::Steps;
+use super::loss::{self, FloorArgs};
+use crate::cli::output::{self, Format, Record, note};
+use crate::cli::{ConfigArgs, Global, configuration};
+use crate::operations::exit::{Code, Failure};
+use crate::operations::restore::NewNode;
+use crate::operations::restore::survivors::{Survivor, Survivors};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum RecoverCommand {
+    /// Show which surviving data directory knows the most, and what a recovery would lose
+    Plan(SourceArgs),
+    /// Make the first data directory of a new cluster from the survivor that knows the most
+    ///
+    /// Run it for one node, with that node's configuration; its data directory must be empty, so
+    /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
+    /// series is sealed unless it has a --floor. If the command is interrupted, run it again.
+    Apply(ApplyArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SourceArgs {
+    /// Data directory of a stopped survivor, or a copy of it; may be repeated
+    #[arg(long = "from", value_name = "DIR", required = true)]
+    dirs: Vec<PathBuf>,
+    #[command(flatten)]
+    floors: FloorArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ApplyArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    config: ConfigArgs,
+    /// Accept the loss that `recover plan` shows, confirming with the old cluster's name
+    #[arg(long, value_name = "CLUSTER_NAME")]
+    confirm: Option<String>,
+}
+
+pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), Failure> {
+    match command {
+        RecoverCommand::Plan(args) => plan(global.output, &args).await,
+        RecoverCommand::Apply(args) => apply(global.output, &args).await,
+    }
+}
+
+async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
+    let (floors, survivors) = (args.floors.floors()?, open(args).await?);
+    let planned = survivors.plan(&floors)?;
+    loss::print_loss(format, describe(format, &survivors), &planned);
+    let name = &survivors.best().node.identity.cluster_name;
+    note!("To accept this, run `stampede recover apply` with the same flags, --config and --confirm {name}.");
+    Ok(())
+}
+
+async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
+    let (config, floors) = (configuration::load(&args.config)?.config, args.source.floors.floors()?);
+    let (node, survivors) = (NewNode::of(&config)?, open(&args.source).await?);
+    let name = &survivors.best().node.identity.cluster_name;
+    if args.confirm.as_ref() != Some(name) {
+        let message = format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            format!("read `stampede recover plan`, then add --confirm {name}"),
+        ));
+    }
+    let restored = survivors.recover(&node, &floors, &Steps::default()).await?;
+    loss::print_restored(format, describe(format, &survivors), &restored, &config);
+    Ok(())
+}
+
+async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
+    let survivors = Survivors::open(&args.dirs).await?;
+    for Survivor { dir, node } in survivors.all() {
+        if let Some(error) = &node.log_error {
+            note!(
+                "warning: only the ledger in {} is used, because {error}; `stampede repair log` may save more",
+                dir.display()
+            );
+        }
+    }
+    if survivors.are_a_majority() {
+        note!(
+            "warning: these nodes are a majority; unless the directories are old copies, start them instead, which loses nothing"
+        );
+    }
+    Ok(survivors)
+}
+
+/// Returns the choice among the survivors. As a table, they are printed at once.
+fn describe(format: Format, survivors: &Survivors) -> Record {
+    let row = |Survivor { dir, node }: &Survivor| {
+        vec![
+            ("data_dir", json!(dir.display().to_string())),
+            ("node", json!(node.identity.node_id)),
+            ("committed_index", json!(node.committed.position().index)),
+            ("last_index", json!(node.last_index())),
+        ]
+    };
+    let rows = survivors.all().iter().map(row).collect();
+    let mut record = vec![("chosen", json!(survivors.best().dir.display().to_string()))];
+    if format == Format::Table {
+        output::print_records(format, &["data_dir", "node", "committed_index", "last_index"], rows);
+        output::print_line("");
+    } else {
+        record.push(("survivors", output::array(rows)));
+    }
+    record
+}

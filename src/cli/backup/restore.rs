@@ -1,0 +1,84 @@
+//! `backup restore`: writes the first data directory of a new cluster.
+
+use clap::Args;
+use serde_json::json;
+
+use super::loss::{self, FloorArgs};
+use super::{Steps, TargetArg, inspect};
+use crate::cli::{ConfigArgs, Global, configuration};
+use crate::domain::LedgerTime;
+use crate::input::typed::time::Time;
+use crate::input::typed::{self, dates};
+use crate::operations::backup::catalog;
+use crate::operations::backup::target::Target;
+use crate::operations::exit::Failure;
+use crate::operations::restore::NewNode;
+use crate::operations::restore::from_backup::{self, RestorePoint, Source};
+
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Id of the backup, from `backup list` [default: the newest]
+    id: Option<String>,
+    #[command(flatten)]
+    config: ConfigArgs,
+    #[command(flatten)]
+    floors: FloorArgs,
+    /// Keep the history only up to this time, such as 2024-09-02T14:00:00+07:00
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "through")]
+    until: Option<LedgerTime>,
+    /// Keep the history only up to this log index
+    #[arg(long, value_name = "LOG_INDEX", value_parser = typed::log_index)]
+    through: Option<u64>,
+    /// Restore the backup alone, without the archived audit records that follow it
+    #[arg(long)]
+    no_archive: bool,
+    /// Require that the backup is of the cluster with this id
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<String>,
+}
+
+/// Requires an offset or a zone, because a wrong guess would lose hours of orders.
+fn parse_time(text: &str) -> Result<LedgerTime, String> {
+    let text = dates::standardize(text).unwrap_or_default();
+    let has_clock = text.as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);
+    match Time::parse(&text) {
+        Ok(Time::UnixMs(ms)) if has_clock => Ok(LedgerTime(ms.unsigned_abs())),
+        _ => Err("must have a date, a time, and an offset or a zone, such as 2024-09-02T14:00:00+07:00".to_owned()),
+    }
+}
+
+pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
+    let (config, floors) = (configuration::load(&args.config)?.config, args.floors.floors()?);
+    let node = NewNode::of(&config)?;
+    let target = Target::open(&args.at.target)?;
+    let backup = catalog::find(&target, args.id.as_deref()).await?;
+    inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
+    let point = args.until.map(RestorePoint::Time).or(args.through.map(RestorePoint::Index)).unwrap_or(RestorePoint::End);
+    let source = Source { target: &target, backup: &backup, point, with_archive: !args.no_archive };
+    let restored = from_backup::restore(&source, &node, &floors, &Steps::default()).await?;
+    loss::print_restored(global.output, vec![("backup", json!(backup.id))], &restored, &config);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_needs_an_offset() {
+        for typed in [
+            "2024-09-02T07:00:00Z",
+            "2024-09-02T14:00:00+07:00",
+            " 2024-09-02 14:00:00 +0700",
+            "2024-09-02t07:00:00z",
+            "2 Sep 2024 14.00 WIB",
+        ] {
+            assert_eq!(parse_time(typed), Ok(LedgerTime(1_725_260_400_000)), "{typed}");
+        }
+        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB", "2 Sep 2024 WIB"] {
+            assert!(parse_time(typed).is_err_and(|error| error.contains("offset")), "{typed}");
+        }
+    }
+}

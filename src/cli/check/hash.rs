@@ -1,0 +1,52 @@
+//! `check hash`: compares the state digests of the replicas.
+//!
+//! Each node keeps the digests of its most recently applied log indexes. They must be equal at the
+//! newest index that all nodes have. This command does not read the records on disk; `check
+//! invariants` does that, for one node.
+
+use serde_json::json;
+
+use crate::cli::Global;
+use crate::cli::connection::{self, Call};
+use crate::cli::output::{self, Record, note};
+use crate::operations::exit::Failure;
+use crate::operations::health::digests::{Replica, compare, newest_common};
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{GetStatusRequest, ListDigestsRequest};
+
+/// Prints one row for each `--admin` address.
+pub(super) async fn run(global: &Global) -> Result<(), Failure> {
+    let mut asked = Vec::new();
+    for address in &global.admin {
+        let replica = fetch_replica(global, address).await;
+        connection::fail_if_denied(replica.as_ref().err())?;
+        asked.push((address, replica.inspect_err(|failure| note!("{address}: {}", failure.message)).ok()));
+    }
+    let replicas: Vec<Replica> = asked.iter().filter_map(|(_, replica)| replica.clone()).collect();
+    let index = newest_common(&replicas);
+    let rows = asked.iter().map(|(address, replica)| describe(address, replica.as_ref(), index)).collect();
+    output::print_records(global.output, &["admin", "node", "applied", "log_index", "digest"], rows);
+    compare(&replicas, index, asked.len())
+}
+
+async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failure> {
+    let servers = global.admin_at(address);
+    let call = Call::read("reading the status");
+    let status = servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
+    let status = status.await?;
+    let call = Call::read("reading the digests");
+    let all = ListDigestsRequest { from_index: 0 };
+    let told = servers.call(&call, async |to| Client::new(to.channel()).list_digests(to.request(all)).await).await?;
+    let digests = told.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
+    Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests })
+}
+
+fn describe(address: &str, replica: Option<&Replica>, index: Option<u64>) -> Record {
+    vec![
+        ("admin", json!(address)),
+        ("node", json!(replica.map(|replica| replica.node_id))),
+        ("applied", json!(replica.and_then(|replica| replica.digests.keys().next_back()))),
+        ("log_index", json!(replica.and(index))),
+        ("digest", json!(replica.and_then(|replica| replica.digests.get(&index?)))),
+    ]
+}

@@ -1,0 +1,138 @@
+//! `check invariants`: verifies a live cluster's history and one node's records.
+//!
+//! The command replays the audit records locally from the first entry, and checks every invariant
+//! on the resulting ledger. The node recomputes the digest of its records on disk as of one log
+//! index. If the replayed ledger has the same digest at that index, its records equal the node's
+//! byte for byte, so the results apply to the node too.
+//!
+//! With a state folder, the records that an earlier run replayed are not fetched. The node's digest
+//! still covers them, because the node follows its whole audit chain to compute it.
+
+use serde_json::json;
+
+use crate::cli::Global;
+use crate::cli::audit::replay_args::{ReplayArgs, conclude};
+use crate::cli::audit::stream_records;
+use crate::cli::connection::Call;
+use crate::cli::output;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::scan_ledger_response::Item;
+use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
+use crate::storage::offline::{Replayed, Verifier, VerifyError};
+
+const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
+
+pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Failure> {
+    let mut verifier = replay.open()?;
+    let result = check(global, &mut verifier).await;
+    conclude(verifier, result)
+}
+
+async fn check(global: &Global, verifier: &mut Verifier) -> Result<(), Failure> {
+    let scan = header(global).await?;
+    let mut digest_there = None;
+    let streamed = stream_records(global, verifier.first_needed(), |record| {
+        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index {
+            digest_there = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
+        }
+        Ok(())
+    })
+    .await;
+    // A fault in the records received so far matters more than a broken stream.
+    verifier.flush().map_err(replay_failed)?;
+    streamed?;
+    let Replayed { meta, violations, .. } = verifier.check().map_err(replay_failed)?;
+    check_not_behind(&scan, verifier.resumed_after())?;
+    output::print_record(
+        global.output,
+        vec![
+            ("node", json!(scan.node_id)),
+            ("records_as_of", json!(scan.applied_index)),
+            ("history_through", json!(meta.applied.map(|applied| applied.index))),
+            ("resumed_after", json!(verifier.resumed_after())),
+            ("digest_kept", json!(scan.digest)),
+            ("digest_scanned", json!(scan.scanned_digest)),
+            ("digest_replayed", json!(digest_there)),
+            ("audit_head", json!(meta.audit_head.to_string())),
+            ("violations", violations.iter().map(|violation| json!(violation.to_string())).collect()),
+        ],
+    );
+    check_result(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
+}
+
+fn failed(message: String) -> Failure {
+    Failure::new(Code::VerificationFailed, message, ISOLATE_NODE)
+}
+
+fn replay_failed(error: VerifyError) -> Failure {
+    if matches!(error, VerifyError::Record { .. }) { failed(error.to_string()) } else { error.into() }
+}
+
+/// A replay cannot go back to compute the digest of an earlier index.
+fn check_not_behind(scan: &ScanHeader, resumed_after: Option<u64>) -> Result<(), Failure> {
+    let Some(resumed) = resumed_after.filter(|resumed| scan.applied_index < *resumed) else { return Ok(()) };
+    let message = format!("node {} is at log index {}, behind the state folder at {resumed}", scan.node_id, scan.applied_index);
+    Err(Failure::new(Code::Failed, message, "retry when the node has caught up, or leave out --state-dir"))
+}
+
+fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
+    let (node, index) = (scan.node_id, scan.applied_index);
+    if scan.scanned_digest != scan.digest {
+        return Err(failed(format!("node {node}'s stored records differ from what it applied, at log index {index}")));
+    }
+    if replayed != Some(scan.digest.as_str()) {
+        return Err(failed(format!("node {node}'s stored records differ from the replayed history, at log index {index}")));
+    }
+    violation.map_or(Ok(()), |violation| Err(failed(violation)))
+}
+
+/// Reads only the header of a scan. The node digests all records before it sends the first one, so
+/// the rest of the stream is not needed.
+async fn header(global: &Global) -> Result<ScanHeader, Failure> {
+    let call = Call::read("scanning the ledger");
+    let mut items = global
+        .admins()
+        .call(&call, async |to| Client::new(to.channel()).scan_ledger(to.request(ScanLedgerRequest {})).await)
+        .await?;
+    match items.message().await.map(|item| item.and_then(|item| item.item)) {
+        Ok(Some(Item::Header(header))) => Ok(header),
+        Ok(_) => Err(failed("the ledger scan has no header".to_owned())),
+        Err(status) => {
+            let message = format!("scanning the ledger: {}", status.message());
+            Err(Failure::new(Code::TimedOut, message, "check the node's log, then retry"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_behind_the_state_folder_neither_passes_nor_counts_as_corrupt() {
+        let scan = ScanHeader { applied_index: 7, ..ScanHeader::default() };
+        let codes = [None, Some(7), Some(8)].map(|resumed| check_not_behind(&scan, resumed).err().map(|failure| failure.code));
+        assert_eq!(codes, [None, None, Some(Code::Failed)]);
+    }
+
+    #[test]
+    fn digests_and_invariants_must_all_agree() {
+        let scan = |kept: &str, scanned: &str| ScanHeader {
+            node_id: 2,
+            applied_index: 7,
+            digest: kept.to_owned(),
+            scanned_digest: scanned.to_owned(),
+            totals: None,
+        };
+        assert!(check_result(&scan("a", "a"), Some("a"), None).is_ok());
+        for (scan, replayed, violation) in [
+            (scan("a", "b"), Some("a"), None),
+            (scan("a", "a"), Some("b"), None),
+            (scan("a", "a"), None, None),
+            (scan("a", "a"), Some("a"), Some("money".to_owned())),
+        ] {
+            assert_eq!(check_result(&scan, replayed, violation).unwrap_err().code, Code::VerificationFailed);
+        }
+    }
+}

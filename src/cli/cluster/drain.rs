@@ -1,0 +1,80 @@
+//! `drain` and `undrain`: take a node out of service for maintenance, and put it back.
+//!
+//! When `drain` exits with 0 the node is safe to stop: it is not the leader, and the other healthy
+//! voters form a majority.
+
+use clap::Args;
+use futures_util::future::join_all;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::status::status_within;
+use crate::cli::connection::{self, Call};
+use crate::cli::{Global, output};
+use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use crate::operations::exit::{Code, Failure};
+use crate::operations::health::assessment::check_quorum_without;
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
+
+#[derive(Debug, Args)]
+pub(crate) struct NodeArg {
+    /// Node id, as shown by `stampede status`; pass all nodes to --admin
+    pub(crate) node: u64,
+}
+
+pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
+    let deadline = Instant::now() + global.timeout;
+    let (address, all) = find_node(global, node).await?;
+    check_quorum_without(node, &all)?;
+    set_drained(global, address, true, format!("stampede drain {node}")).await?;
+    loop {
+        // Check on every poll: another node may have been drained concurrently, or have died.
+        let all = find_node(global, node).await.map(|(_, all)| all).unwrap_or_default();
+        // Leader 0 means that an election is in progress, which this node may win.
+        let leader = all.iter().find(|status| status.node_id == node && status.draining).map_or(0, |status| status.leader_id);
+        if ![0, node].contains(&leader) && check_quorum_without(node, &all).is_ok() {
+            let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
+            output::print_record(global.output, told);
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            let message = format!(
+                "node {node} is drained but not safe to stop: it was not seen following a leader with a healthy majority"
+            );
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                format!("check `stampede status`, then retry or run `stampede undrain {node}`"),
+            ));
+        }
+        sleep(DRAIN_POLL_INTERVAL).await;
+    }
+}
+
+pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
+    let (address, _) = find_node(global, node).await?;
+    set_drained(global, address, false, format!("stampede undrain {node}")).await?;
+    output::print_record(global.output, vec![("node", json!(node)), ("drained", json!(false))]);
+    Ok(())
+}
+
+/// Returns the node's admin address, and the status of every node that responds.
+async fn find_node(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
+    let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
+    let told = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
+    let Some(at) = told.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
+        connection::fail_if_denied(told.iter().filter_map(|status| status.as_ref().err()))?;
+        let code = if told.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
+        let next = "check `stampede status`, and pass all nodes to --admin";
+        return Err(Failure::new(code, format!("node {node} is not among the nodes that responded"), next));
+    };
+    Ok((&global.admin[at], told.into_iter().flatten().collect()))
+}
+
+async fn set_drained(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
+    let call = Call::write("setting the drain state", "stampede status", again);
+    let servers = global.admin_at(address);
+    let message = SetDrainedRequest { drained };
+    servers.call(&call, async |to| Client::new(to.channel()).set_drained(to.request(message)).await).await.map(drop)
+}

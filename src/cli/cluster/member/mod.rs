@@ -1,0 +1,211 @@
+//! `member list|add|promote|remove|replace|set-address`: cluster membership.
+//!
+//! The cluster holds all state and every step is idempotent, so an interrupted command can simply
+//! be run again.
+
+mod plan;
+mod replace;
+mod set_address;
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use tonic::{Request, Response, Status};
+
+use crate::cli::Global;
+use crate::cli::connection::{Attempt, Call, Servers};
+use crate::cli::output::{self, Record, note};
+use crate::cli::values;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::member_service_client::MemberServiceClient;
+use crate::proto::admin::{
+    CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, MemberPlan, PromoteMemberRequest,
+    RemoveMemberRequest,
+};
+use crate::proto::raft::JoinToken;
+use crate::transport::peers::token;
+use plan::Confirmation;
+
+type Client = MemberServiceClient<tonic::transport::Channel>;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum MemberCommand {
+    /// List the members as the leader sees them, and how many more failures the cluster tolerates
+    List,
+    /// Create a token with which one new node can join as a learner (a non-voting member)
+    Add(AddArgs),
+    /// Promote a learner to voter
+    Promote(PromoteArgs),
+    /// Remove a member permanently; its id is never reused
+    Remove(RemoveArgs),
+    /// Replace a member with a new node
+    ///
+    /// Waits for the new node to join and catch up, then swaps the two in one membership change. If
+    /// the command is interrupted, run it again to resume.
+    Replace(replace::ReplaceArgs),
+    /// Change the addresses of one member, or with --offline those of all members
+    ///
+    /// To change a peer address, stop that node first. If the other nodes have no leader without
+    /// it, stop them all, edit their configuration, and run the command with --offline on each.
+    SetAddress(set_address::SetAddressArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AddArgs {
+    /// How long the token is valid
+    #[arg(long, default_value = "1h", value_parser = values::duration)]
+    valid_for: Duration,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PromoteArgs {
+    /// Id of the learner
+    node_id: u64,
+    /// Show the plan and the quorum before and after, without changing anything
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RemoveArgs {
+    /// Id of the member
+    node_id: u64,
+    #[command(flatten)]
+    confirmation: Confirmation,
+}
+
+pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), Failure> {
+    match command {
+        MemberCommand::List => show(global).await,
+        MemberCommand::Add(args) => add(global, &args).await,
+        MemberCommand::Promote(args) => promote(global, &args).await,
+        MemberCommand::Remove(args) => remove(global, &args).await,
+        MemberCommand::Replace(args) => replace::run(global, &args).await,
+        MemberCommand::SetAddress(args) => set_address::run(global, args).await,
+    }
+}
+
+/// Calls the leader. Other nodes return `NOT_LEADER`, and the next address is tried.
+async fn call_leader<Q: Clone, A>(
+    servers: &Servers,
+    call: &Call,
+    message: Q,
+    send: impl AsyncFn(Client, Request<Q>) -> Result<Response<A>, Status>,
+) -> Result<A, Failure> {
+    servers
+        .call(call, async |to: Attempt| {
+            let request = to.request(message.clone());
+            send(Client::new(to.channel()), request).await
+        })
+        .await
+}
+
+async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
+    let call = Call::read("listing the members");
+    call_leader(servers, &call, ListMembersRequest {}, async |mut client, request| client.list_members(request).await).await
+}
+
+async fn show(global: &Global) -> Result<(), Failure> {
+    let members = list(&global.admins()).await?;
+    let rows = members.members.iter().map(|member| describe(member, &members)).collect();
+    output::print_records(global.output, &["node", "role", "reachable", "lag", "matched", "peer", "client"], rows);
+    note!("{}", plan::describe_quorum(members.quorum.as_ref()));
+    if members.joint {
+        note!("a change of voters is in progress or was left unfinished: repeat the command that started it to complete it");
+    }
+    for token in members.tokens.iter().filter(|token| token.node_id == 0) {
+        let expires = u64::try_from(token.expires_at_ms).unwrap_or(0);
+        let expires = std::time::UNIX_EPOCH + Duration::from_millis(expires);
+        let (id, until) = (hex::encode(&token.token_id), humantime::format_rfc3339_seconds(expires));
+        note!("token {id} is unused and valid until {until}");
+    }
+    Ok(())
+}
+
+fn describe(member: &Member, all: &ListMembersResponse) -> Record {
+    let role = match member.voter {
+        _ if member.node_id == all.leader_id => "leader",
+        true => "voter",
+        false => "learner",
+    };
+    vec![
+        ("node", json!(member.node_id)),
+        ("role", json!(role)),
+        ("reachable", json!(member.heard)),
+        ("lag", json!(member.lag_entries)),
+        ("matched", json!(member.matched_index)),
+        ("peer", json!(member.peer_address)),
+        ("client", json!(member.client_address)),
+    ]
+}
+
+async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
+    let (text, expires_at_ms) = create_token(&global.admins(), args.valid_for).await?;
+    output::print_record(global.output, vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))]);
+    output::note_lines(
+        "start the new node with an empty data directory and no node.id in its configuration:\n  stampede node --config FILE \
+         --join TOKEN\nwatch it catch up with `stampede member list`, then make it a voter with `stampede member promote ID`",
+    );
+    Ok(())
+}
+
+/// Generates the secret locally. Members receive only its hash, until the new node presents it.
+async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
+    let (mut id, mut secret) = ([0; 16], [0; token::SECRET_BYTES]);
+    for bytes in [&mut id[..], &mut secret[..]] {
+        getrandom::fill(bytes).map_err(|error| {
+            Failure::new(Code::Failed, format!("cannot get random bytes: {error}"), "check the system's random source")
+        })?;
+    }
+    let message = CreateJoinTokenRequest {
+        token_id: id.to_vec(),
+        secret_blake3: blake3::hash(&secret).as_bytes().to_vec(),
+        valid_for_ms: i64::try_from(valid_for.as_millis()).unwrap_or(i64::MAX),
+    };
+    let call = Call::write("creating a join token", "stampede member list", "stampede member add");
+    let made =
+        call_leader(servers, &call, message, async |mut client, request| client.create_join_token(request).await).await?;
+    let text = token::encode(&JoinToken {
+        cluster_id: made.cluster_id,
+        cluster_name: made.cluster_name,
+        token_id: id.to_vec().into(),
+        secret: secret.to_vec().into(),
+        peer_addresses: made.peer_addresses,
+    });
+    Ok((text, made.expires_at_ms))
+}
+
+async fn promote(global: &Global, args: &PromoteArgs) -> Result<(), Failure> {
+    let again = format!("stampede member promote {}", args.node_id);
+    let call = Call::write("promoting the node", "stampede member list", again);
+    let message = PromoteMemberRequest { node_id: args.node_id, dry_run: args.dry_run };
+    let servers = global.admins();
+    let made = call_leader(&servers, &call, message, async |mut client, request| client.promote_member(request).await).await?;
+    print(global, args.node_id, made.plan, args.dry_run);
+    Ok(())
+}
+
+async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
+    let node_id = args.node_id;
+    let again = format!("stampede member remove {node_id}");
+    let call = Call::write("removing the node", "stampede member list", again);
+    let servers = global.admins();
+    let send = async |dry_run| {
+        let message = RemoveMemberRequest { node_id, dry_run };
+        call_leader(&servers, &call, message, async |mut client, request| client.remove_member(request).await).await
+    };
+    let planned = send(true).await?.plan;
+    if args.confirmation.dry_run || planned.as_ref().is_some_and(|plan| plan.was_done) {
+        print(global, node_id, planned, args.confirmation.dry_run);
+        return Ok(());
+    }
+    output::note_lines(&plan::describe_change(&format!("permanently removing node {node_id}"), planned.as_ref()));
+    args.confirmation.require(&list(&servers).await?.cluster_name)?;
+    print(global, node_id, send(false).await?.plan, false);
+    Ok(())
+}
+
+fn print(global: &Global, node_id: u64, made: Option<MemberPlan>, dry_run: bool) {
+    output::print_record(global.output, plan::record(node_id, made.as_ref(), dry_run));
+}

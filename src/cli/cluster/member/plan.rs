@@ -1,0 +1,124 @@
+//! Display of a membership plan, and the confirmation prompt before it is executed.
+
+use std::str::FromStr;
+
+use clap::Args;
+use serde_json::json;
+
+use crate::cli::output::{self, Record};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::{MemberPlan, Quorum};
+
+/// Flags of an irreversible command.
+#[derive(Debug, Args)]
+pub(crate) struct Confirmation {
+    /// Show the plan and the quorum before and after, without changing anything
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Confirm with the cluster's name; a terminal prompts for it if omitted
+    #[arg(long, value_name = "CLUSTER_NAME")]
+    pub(super) confirm: Option<String>,
+}
+
+impl Confirmation {
+    /// # Errors
+    /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
+    pub(super) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
+        let Some(told) = self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:")) else {
+            let message =
+                format!("this change to cluster {cluster_name} cannot be undone, and there is no terminal to confirm it on");
+            return Err(Failure::new(
+                Code::Usage,
+                message,
+                format!("add --confirm {cluster_name}, or preview it with --dry-run"),
+            ));
+        };
+        if told == cluster_name {
+            return Ok(());
+        }
+        let message = format!("the cluster is {cluster_name}, not {told}: nothing was changed");
+        Err(Failure::new(Code::RefusedForSafety, message, "check that --admin points to the intended cluster"))
+    }
+}
+
+/// Value of `--with`: a member's id, or the peer address of a node that will join.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum NodeOrAddress {
+    Node(u64),
+    PeerAddress(String),
+}
+
+impl FromStr for NodeOrAddress {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.parse::<u64>() {
+            Ok(0) => Err("node ids start at 1".to_owned()),
+            Ok(id) => Ok(Self::Node(id)),
+            Err(_) if crate::transport::wire::validate::is_host_port(text) => Ok(Self::PeerAddress(text.to_owned())),
+            Err(_) => Err("must be a node id, or the host:port of its peer listener".to_owned()),
+        }
+    }
+}
+
+pub(super) fn describe_quorum(of: Option<&Quorum>) -> String {
+    quorum_text(of, |voters| output::counted(voters, "voter"))
+}
+
+/// A value of the JSON output, which scripts may match on: its plural is fixed.
+fn quorum_value(of: Option<&Quorum>) -> String {
+    quorum_text(of, |voters| format!("{voters} voters"))
+}
+
+fn quorum_text(of: Option<&Quorum>, voters: fn(usize) -> String) -> String {
+    let Some(of) = of else { return "unknown".to_owned() };
+    let (voters, heard) = (voters(of.voter_ids.len()), of.heard_ids.len());
+    let more = heard.saturating_sub(of.size as usize);
+    format!("{voters}, quorum {}, {heard} reachable: {more} more may be lost", of.size)
+}
+
+pub(super) fn describe_change(change: &str, plan: Option<&MemberPlan>) -> String {
+    let (before, after) = (plan.and_then(|plan| plan.before.as_ref()), plan.and_then(|plan| plan.after.as_ref()));
+    format!("{change}\n  before: {}\n  after:  {}", describe_quorum(before), describe_quorum(after))
+}
+
+pub(super) fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
+    // These values appear in JSON output, and scripts match on them.
+    let outcome = match plan {
+        Some(plan) if plan.was_done => "was done before",
+        _ if dry_run => "nothing was changed",
+        Some(plan) if plan.was_begun => "done, what was left half done",
+        _ => "done",
+    };
+    let ids = |of: Option<&Quorum>| json!(of.map(|of| of.voter_ids.clone()));
+    let (before, after) = (plan.and_then(|plan| plan.before.as_ref()), plan.and_then(|plan| plan.after.as_ref()));
+    vec![
+        ("node", json!(node_id)),
+        ("outcome", json!(outcome)),
+        ("voters_before", ids(before)),
+        ("voters_after", ids(after)),
+        ("quorum_before", json!(quorum_value(before))),
+        ("quorum_after", json!(quorum_value(after))),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_node_id_or_peer_address() {
+        assert_eq!("4".parse(), Ok(NodeOrAddress::Node(4)));
+        assert_eq!("node-4:7701".parse(), Ok(NodeOrAddress::PeerAddress("node-4:7701".to_owned())));
+        for bad in ["0", "node-4", ":7701", "node-4:0", ""] {
+            assert!(bad.parse::<NodeOrAddress>().is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn confirmation_requires_the_cluster_name() {
+        let given = |confirm: &str| Confirmation { dry_run: false, confirm: Some(confirm.to_owned()) };
+        assert!(given("rush").require("rush").is_ok());
+        assert_eq!(given("rush").require("other").unwrap_err().code, Code::RefusedForSafety);
+    }
+}

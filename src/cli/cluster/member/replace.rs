@@ -1,0 +1,181 @@
+//! `member replace OLD --with NEW`: waits for the new node to join and catch up, then swaps the two
+//! in one joint-consensus change.
+//!
+//! The cluster holds all state, and each step first checks what is already done. So the command or
+//! the leader may be killed at any step, and running the command again resumes it.
+
+use std::time::Duration;
+
+use clap::Args;
+use tokio::time::{Instant, sleep};
+
+use super::plan::{self, Confirmation, NodeOrAddress};
+use super::{call_leader, create_token, list};
+use crate::cli::Global;
+use crate::cli::connection::{Call, Servers};
+use crate::cli::output::{self, note};
+use crate::cli::values;
+use crate::limits::{self, MEMBER_POLL_INTERVAL};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
+
+#[derive(Debug, Args)]
+pub(crate) struct ReplaceArgs {
+    /// Id of the member to remove
+    old: u64,
+    /// The new node: its id if it has already joined, otherwise the host:port at which the other
+    /// nodes will reach its peer listener
+    #[arg(long, value_name = "ID|HOST:PORT")]
+    with: NodeOrAddress,
+    /// How long to wait for the new node to join and catch up
+    #[arg(long, default_value = "1h", value_parser = values::duration)]
+    wait: Duration,
+    #[command(flatten)]
+    confirmation: Confirmation,
+}
+
+pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failure> {
+    let (servers, deadline) = (global.admins(), Instant::now() + args.wait);
+    let members = list(&servers).await?;
+    let found = new_member(&members, args);
+    if found.is_none() && !is_member(&members, args.old) {
+        let message = format!("node {} is not a member, and neither is {}", args.old, describe_target(&args.with));
+        return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
+    }
+    if args.confirmation.dry_run {
+        return print_dry_run(global, &servers, args, &members, found).await;
+    }
+    note!(
+        "replacing node {} with {}: {}",
+        args.old,
+        describe_target(&args.with),
+        plan::describe_quorum(members.quorum.as_ref())
+    );
+    args.confirmation.require(&members.cluster_name)?;
+    let new = match found {
+        Some(new) => new.node_id,
+        None => wait_for_join(&servers, args, deadline).await?,
+    };
+    note!("step 2 of 3: node {new} is a member; waiting until it has caught up");
+    wait_for_catch_up(&servers, args, new, deadline).await?;
+    note!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
+    let made = swap(&servers, args.old, new, false).await?;
+    output::print_record(global.output, plan::record(new, made.as_ref(), false));
+    note!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
+    Ok(())
+}
+
+fn describe_target(with: &NodeOrAddress) -> String {
+    match with {
+        NodeOrAddress::Node(id) => format!("node {id}"),
+        NodeOrAddress::PeerAddress(address) => format!("a new node at {address}"),
+    }
+}
+
+fn is_member(members: &ListMembersResponse, node_id: u64) -> bool {
+    members.members.iter().any(|member| member.node_id == node_id)
+}
+
+/// Finds the new member. An address matches the newest member there, and may be the old member's
+/// address: a node that lost its disk rejoins under a new id.
+fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Option<&'a Member> {
+    let others = members.members.iter().filter(|member| member.node_id != args.old);
+    let fits = |member: &&Member| match &args.with {
+        NodeOrAddress::Node(id) => member.node_id == *id,
+        NodeOrAddress::PeerAddress(address) => member.peer_address == *address,
+    };
+    others.filter(fits).max_by_key(|member| member.node_id)
+}
+
+/// Step 1: prints a join token, and waits for a node to join with it.
+async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Result<u64, Failure> {
+    if let NodeOrAddress::Node(id) = args.with {
+        let message = format!("node {id} is not a member");
+        return Err(Failure::new(Code::NotFound, message, "if it has not joined yet, pass its host:port to --with"));
+    }
+    let (least, most) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
+    let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
+    let (token, _) = create_token(servers, valid_for).await?;
+    output::note_lines(&format!(
+        "step 1 of 3: start the new node with an empty data directory and no node.id in its configuration:\n  stampede node \
+         --config FILE --join {token}"
+    ));
+    loop {
+        if let Some(new) = new_member(&list(servers).await?, args) {
+            return Ok(new.node_id);
+        }
+        pause(deadline, args, || format!("{} has not joined within {}", describe_target(&args.with), wait_limit(args))).await?;
+    }
+}
+
+/// Step 2: waits for the new node to catch up. A lagging voter would delay every write that needs
+/// its acknowledgement.
+async fn wait_for_catch_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: Instant) -> Result<(), Failure> {
+    loop {
+        let members = list(servers).await?;
+        let Some(member) = members.members.iter().find(|member| member.node_id == new) else {
+            let message = format!("node {new} is no longer a member");
+            return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
+        };
+        if member.voter || (member.heard && member.lag_entries <= members.promote_lag_entries_max) {
+            return Ok(());
+        }
+        let lacks = || match member.heard {
+            true => format!(
+                "node {new} is still {} log {} behind after {}",
+                member.lag_entries,
+                if member.lag_entries == 1 { "entry" } else { "entries" },
+                wait_limit(args)
+            ),
+            false => format!("node {new} did not respond to the leader within {}", wait_limit(args)),
+        };
+        pause(deadline, args, lacks).await?;
+    }
+}
+
+fn wait_limit(args: &ReplaceArgs) -> humantime::FormattedDuration {
+    humantime::format_duration(args.wait)
+}
+
+async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> String) -> Result<(), Failure> {
+    if Instant::now() + MEMBER_POLL_INTERVAL > deadline {
+        let with = match &args.with {
+            NodeOrAddress::Node(id) => id.to_string(),
+            NodeOrAddress::PeerAddress(address) => address.clone(),
+        };
+        let again = format!("run the command again to resume: stampede member replace {} --with {with}", args.old);
+        return Err(Failure::new(Code::TimedOut, late(), again));
+    }
+    sleep(MEMBER_POLL_INTERVAL).await;
+    Ok(())
+}
+
+/// Step 3: swaps the members.
+async fn swap(servers: &Servers, old: u64, new: u64, dry_run: bool) -> Result<Option<MemberPlan>, Failure> {
+    let again = format!("stampede member replace {old} --with {new}");
+    let call = Call::write("swapping the nodes", "stampede member list", again);
+    let message = ReplaceMemberRequest { old_node_id: old, new_node_id: new, dry_run };
+    let made = call_leader(servers, &call, message, async |mut client, request| client.replace_member(request).await).await?;
+    Ok(made.plan)
+}
+
+async fn print_dry_run(
+    global: &Global,
+    servers: &Servers,
+    args: &ReplaceArgs,
+    members: &ListMembersResponse,
+    found: Option<&Member>,
+) -> Result<(), Failure> {
+    let Some(new) = found else {
+        note!(
+            "would create a token, wait for {} to join and catch up, and swap it with node {} in one change; currently {}",
+            describe_target(&args.with),
+            args.old,
+            plan::describe_quorum(members.quorum.as_ref())
+        );
+        return Ok(());
+    };
+    let planned = swap(servers, args.old, new.node_id, true).await?;
+    output::print_record(global.output, plan::record(new.node_id, planned.as_ref(), true));
+    Ok(())
+}

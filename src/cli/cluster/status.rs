@@ -1,0 +1,248 @@
+//! `status` and `health`: node status and overall cluster health, once or repeatedly.
+
+use std::time::Duration;
+
+use clap::Args;
+use futures_util::future::join_all;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use crate::cli::Global;
+use crate::cli::connection::{Call, Servers};
+use crate::cli::ledger::order::short_name;
+use crate::cli::output::{self, Record, note};
+use crate::cli::values;
+use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use crate::operations::exit::{Code, Failure};
+use crate::operations::health::assessment::{assess, prefix_verdict, verdict_word, voters};
+use crate::operations::health::diagnosis;
+use crate::operations::peer_watch::TIMING;
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
+
+#[derive(Debug, Args)]
+pub(crate) struct StatusArgs {
+    /// Refresh at this interval until Ctrl-C; each refresh prints an array with -o json, or a
+    /// document with -o yaml
+    #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = values::interval)]
+    watch: Option<Duration>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct HealthArgs {
+    /// Wait up to --timeout until the cluster is healthy
+    #[arg(long)]
+    wait: bool,
+    /// Also succeed if the cluster works but has lost a voter or cannot tolerate a failure
+    #[arg(long)]
+    allow_degraded: bool,
+}
+
+/// Result of polling all `--admin` addresses concurrently.
+struct ClusterPoll {
+    rows: Vec<Record>,
+    statuses: Vec<GetStatusResponse>,
+    /// Errors of the nodes that did not respond.
+    errors: Vec<(String, Failure)>,
+}
+
+impl ClusterPoll {
+    /// Prints why nodes did not respond, and the problems that the others report.
+    fn print_problems(&self) {
+        for (address, failure) in &self.errors {
+            note!("{address}: {}", failure.message);
+        }
+        for problem in diagnosis::distinct_problems(&self.statuses) {
+            note!("warning: {}; {}", problem.description, problem.next_step);
+        }
+    }
+
+    fn verdict(&self) -> Result<(), Failure> {
+        match self.errors.first() {
+            Some((_, first)) if self.statuses.is_empty() && first.code == Code::Denied => Err(first.clone()),
+            Some((_, first)) if self.statuses.is_empty() => {
+                Err(Failure::new(Code::Unreachable, "no node responded", &first.next))
+            }
+            _ => assess(&self.statuses, self.statuses.len() + self.errors.len()),
+        }
+    }
+}
+
+/// Prints one row for each `--admin` address.
+pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
+    let Some(every) = args.watch else {
+        let look = poll_nodes(global, global.timeout).await;
+        output::print_records(global.output, &COLUMNS, look.rows.clone());
+        look.print_problems();
+        return prefix_verdict(look.verdict());
+    };
+    loop {
+        // A short timeout keeps an unresponsive node from delaying the refresh.
+        let look = poll_nodes(global, global.timeout.min(HEALTH_POLL_TIMEOUT)).await;
+        if output::print_refresh(global.output, &COLUMNS, look.rows.clone()).is_err() {
+            return Ok(());
+        }
+        look.print_problems();
+        if let Err(failure) = prefix_verdict(look.verdict()) {
+            note!("{}", failure.message);
+        }
+        sleep(every).await;
+    }
+}
+
+/// Prints a verdict with its reason, and exits with the same code as `status`.
+pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Failure> {
+    let deadline = Instant::now() + global.timeout;
+    loop {
+        let left = deadline.saturating_duration_since(Instant::now());
+        let look = poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
+        let judged = look.verdict();
+        let is_good = match &judged {
+            Ok(()) => true,
+            Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
+        };
+        let waits = args.wait && !judged.as_ref().is_err_and(|failure| failure.code == Code::Denied);
+        if is_good || !waits || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
+            output::print_record(global.output, verdict_record(&look, &judged));
+            look.print_problems();
+            return match judged {
+                Err(failure) if !is_good && waits => Err(Failure::new(
+                    Code::TimedOut,
+                    format!("not healthy within {}: {}", humantime::format_duration(global.timeout), failure.message),
+                    failure.next,
+                )),
+                Err(failure) if !is_good => Err(failure),
+                _ => Ok(()),
+            };
+        }
+        sleep(HEALTH_POLL_INTERVAL).await;
+    }
+}
+
+fn verdict_record(look: &ClusterPoll, judged: &Result<(), Failure>) -> Record {
+    let voters = voters(&look.statuses).len();
+    let leader = look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
+    vec![
+        ("verdict", json!(verdict_word(judged))),
+        ("reason", json!(judged.as_ref().err().map(|failure| &failure.message))),
+        ("leader", json!(leader)),
+        ("voters", json!(voters)),
+        ("asked", json!(look.statuses.len() + look.errors.len())),
+        ("hear_leader", json!(look.statuses.iter().filter(|status| status.hears_leader).count())),
+    ]
+}
+
+async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
+    let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
+    let told = join_all(asked).await;
+    let statuses: Vec<GetStatusResponse> = told.iter().filter_map(|(_, status)| status.clone().ok()).collect();
+    // Only the leader knows how far the others lag.
+    let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
+    let silent = told.len() - statuses.len();
+    let (mut rows, mut errors) = (Vec::new(), Vec::new());
+    for (address, status) in told {
+        match status {
+            Ok(status) => rows.push(describe(address, &status, leader)),
+            Err(failure) => {
+                rows.push(unreachable_row(address, diagnosis::silent_node(&statuses, address, silent)));
+                errors.push((address.clone(), failure));
+            }
+        }
+    }
+    ClusterPoll { rows, statuses, errors }
+}
+
+const COLUMNS: [&str; 16] = [
+    "admin",
+    "node",
+    "role",
+    "term",
+    "leader",
+    "last",
+    "committed",
+    "applied",
+    "lag",
+    "snapshot",
+    "digest",
+    "disk",
+    "version",
+    "cluster",
+    "drained",
+    "timing",
+];
+
+fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatusResponse>) -> Record {
+    let digest: String = status.digest.chars().take(12).collect();
+    let known_to = |leader: &GetStatusResponse| leader.members.iter().find(|member| member.node_id == status.node_id).cloned();
+    let lag = leader.and_then(known_to).map(|member| member.lag_entries);
+    let is_misfit = status.problems.iter().any(|problem| problem.cause == TIMING);
+    vec![
+        ("admin", json!(address)),
+        ("node", json!(status.node_id)),
+        ("role", short_name(status.role().as_str_name(), "NODE_ROLE_")),
+        ("term", json!(status.term)),
+        ("leader", json!(status.hears_leader.then_some(status.leader_id))),
+        ("last", json!(status.last_log_index)),
+        ("committed", json!(status.committed_index)),
+        ("applied", json!(status.applied_index)),
+        ("lag", json!(lag)),
+        ("snapshot", json!(status.snapshot_index)),
+        ("digest", json!(digest)),
+        ("disk", json!(if status.disk_low { "low" } else { "ok" })),
+        ("version", json!(status.version)),
+        ("cluster", json!(status.cluster_name)),
+        ("drained", json!(status.draining)),
+        ("timing", json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" }))),
+    ]
+}
+
+fn unreachable_row(address: &str, node_id: Option<u64>) -> Record {
+    let known = |column: &str| match column {
+        "admin" => json!(address),
+        "node" => json!(node_id),
+        "role" => json!("unreachable"),
+        _ => json!(null),
+    };
+    COLUMNS.map(|column| (column, known(column))).to_vec()
+}
+
+pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatusResponse, Failure> {
+    status_within(global, address, global.timeout).await
+}
+
+pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
+    let call = Call::read("reading the status");
+    let servers = Servers { timeout: within, ..global.admin_at(address) };
+    servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::admin::Member;
+
+    fn node(hears_leader: bool) -> GetStatusResponse {
+        let members = (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
+        GetStatusResponse {
+            role: NodeRole::Follower.into(),
+            cluster_id: "a".to_owned(),
+            applied_index: 5,
+            digest: "d1".to_owned(),
+            leader_id: 1,
+            hears_leader,
+            members,
+            ..GetStatusResponse::default()
+        }
+    }
+
+    #[test]
+    fn lag_comes_from_the_leader() {
+        let member = |node_id, lag_entries| Member { node_id, lag_entries, ..Member::default() };
+        let leader =
+            GetStatusResponse { role: NodeRole::Leader.into(), members: vec![member(1, 0), member(2, 7)], ..node(true) };
+        let row = describe("a:1", &GetStatusResponse { node_id: 2, ..node(true) }, Some(&leader));
+        assert_eq!(row.iter().find(|(name, _)| *name == "lag").unwrap().1, json!(7));
+        assert!(row.iter().map(|(name, _)| *name).eq(COLUMNS));
+        assert!(unreachable_row("a:1", None).iter().map(|(name, _)| *name).eq(COLUMNS));
+    }
+}

@@ -1,0 +1,64 @@
+//! Address lists of the command line: `--server`, `--admin` and `--webhook`.
+
+use crate::input;
+use crate::operations::exit::{Code, Failure};
+
+/// A flag that takes addresses, with its variable and its default.
+pub(crate) struct AddressFlag {
+    name: &'static str,
+    pub(crate) variable: &'static str,
+    default: &'static str,
+}
+
+pub(crate) const SERVER: AddressFlag = AddressFlag { name: "--server", variable: "STAMPEDE_SERVER", default: "127.0.0.1:7700" };
+pub(crate) const ADMIN: AddressFlag = AddressFlag { name: "--admin", variable: "STAMPEDE_ADMIN", default: "127.0.0.1:7703" };
+pub(crate) const WEBHOOK: AddressFlag =
+    AddressFlag { name: "--webhook", variable: "STAMPEDE_WEBHOOK", default: "127.0.0.1:7702" };
+
+impl AddressFlag {
+    /// Returns the addresses in the values that clap took from the flag or the variable. There are
+    /// none if neither is set.
+    pub(crate) fn resolve(&self, values: &[String]) -> Result<Vec<String>, Failure> {
+        self.resolve_with(values, std::env::var(self.variable).ok().as_deref())
+    }
+
+    pub(crate) fn or_default(&self, addresses: Vec<String>) -> Vec<String> {
+        if addresses.is_empty() { vec![self.default.to_owned()] } else { addresses }
+    }
+
+    /// Returns the addresses of `hosts` at the default port.
+    pub(crate) fn of_hosts(&self, hosts: &[String]) -> Vec<String> {
+        let port = self.default.rsplit(':').next().unwrap_or_default();
+        let address = |host: &String| if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        hosts.iter().map(address).collect()
+    }
+
+    fn resolve_with(&self, values: &[String], variable: Option<&str>) -> Result<Vec<String>, Failure> {
+        let given = values.join(",");
+        match input::addresses(&given) {
+            addresses if !addresses.is_empty() => Ok(addresses),
+            _ if values.is_empty() || variable == Some(given.as_str()) => Ok(Vec::new()),
+            // An empty flag is a script's mistake, and the default may be another cluster.
+            _ => Err(Failure::new(
+                Code::Usage,
+                format!("{} lists no address", self.name),
+                format!("pass {} host:port,host:port", self.name),
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_variable_is_unset_but_empty_flag_is_an_error() {
+        let empty = [String::new()];
+        assert_eq!(ADMIN.or_default(ADMIN.resolve_with(&empty, Some("")).unwrap()), [ADMIN.default]);
+        for variable in [None, Some("a:1")] {
+            assert_eq!(ADMIN.resolve_with(&empty, variable).unwrap_err().code, Code::Usage);
+        }
+        assert_eq!(ADMIN.resolve_with(&["a:1".into(), " b:2".into(), String::new()], None).unwrap(), ["a:1", "b:2"]);
+    }
+}

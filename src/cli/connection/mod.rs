@@ -1,0 +1,423 @@
+//! RPC client of the commands: tries each server in turn until one responds or the timeout expires.
+//!
+//! Every write is idempotent, keyed by an id that the caller chose before the first attempt. So a
+//! call with an unknown outcome is retried at the next server with the same id, and is reported as
+//! unknown only when the timeout expires.
+
+pub(super) mod addresses;
+mod advice;
+pub(super) mod credentials;
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, timeout};
+use tonic::metadata::{Ascii, MetadataValue};
+use tonic::transport::Channel;
+use tonic::{Code as GrpcCode, Request, Response, Status};
+use tonic_types::StatusExt;
+
+use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice};
+use self::credentials::Credentials;
+use crate::domain::Refusal;
+use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
+use crate::operations::exit::{Code, Failure};
+use crate::transport::peers::{Cause, Fault};
+
+/// Client or admin addresses, and the timeout of the command.
+#[derive(Debug, Clone)]
+pub(super) struct Servers {
+    pub(super) addresses: Vec<String>,
+    /// `--server` or `--admin`, for use in error messages.
+    pub(super) flag: &'static str,
+    pub(super) timeout: Duration,
+    pub(super) credentials: Credentials,
+}
+
+/// Description of a call, for use in error messages.
+#[derive(Debug, Clone)]
+pub(super) struct Call {
+    /// The action, such as "placing the order".
+    pub(super) action: &'static str,
+    /// Command that shows whether the write took effect. `None` for a read.
+    pub(super) check_command: Option<String>,
+    /// Command that repeats the write, with every id spelled out.
+    pub(super) retry_command: Option<String>,
+}
+
+impl Call {
+    pub(super) const fn read(doing: &'static str) -> Self {
+        Self { action: doing, check_command: None, retry_command: None }
+    }
+
+    pub(super) fn write(doing: &'static str, ask: impl Into<String>, again: impl Into<String>) -> Self {
+        Self { action: doing, check_command: Some(ask.into()), retry_command: Some(again.into()) }
+    }
+}
+
+/// One attempt at a call: a connection and its timeout.
+pub(super) struct Attempt {
+    address: String,
+    channel: Channel,
+    timeout: Duration,
+    authorization: Option<MetadataValue<Ascii>>,
+}
+
+impl Attempt {
+    /// Returns the address of the server.
+    pub(super) fn address(&self) -> &str {
+        &self.address
+    }
+
+    pub(super) fn channel(&self) -> Channel {
+        self.channel.clone()
+    }
+
+    /// Builds a request that carries the deadline, so the server can return its own error in time.
+    pub(super) fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        request.set_timeout(self.timeout);
+        self.authorize(request)
+    }
+
+    /// Adds the API key, if there is one.
+    pub(super) fn authorize<T>(&self, mut request: Request<T>) -> Request<T> {
+        if let Some(value) = &self.authorization {
+            request.metadata_mut().insert("authorization", value.clone());
+        }
+        request
+    }
+}
+
+/// Effect of a failed call, according to the server's error.
+enum Effect {
+    None,
+    Retry,
+    Unknown,
+}
+
+/// Summary of the failed attempts so far.
+#[derive(Default)]
+struct Attempts {
+    may_have_happened: bool,
+    last_error: Option<String>,
+    /// Every server in the last round returned `UNIMPLEMENTED`.
+    is_unimplemented: bool,
+    /// Servers of the last round that accepted no connection, and why.
+    unreachable: Vec<(String, Fault)>,
+}
+
+impl Attempts {
+    fn record(&mut self, address: &str, status: &Status) {
+        // A bare timeout must not overwrite a reason that a server gave.
+        if self.last_error.is_none() || !is_bare_timeout(status) {
+            self.last_error = Some(format!("{address}: {}", message_of(status)));
+        }
+        self.is_unimplemented &= status.code() == GrpcCode::Unimplemented;
+    }
+}
+
+impl Servers {
+    /// # Errors
+    /// Fails if a server refuses the call or none responds. The exit code says whether the call may
+    /// have taken effect.
+    pub(super) async fn call<T>(
+        &self,
+        call: &Call,
+        send: impl AsyncFn(Attempt) -> Result<Response<T>, Status>,
+    ) -> Result<T, Failure> {
+        self.addresses.iter().try_for_each(|address| self.credentials.check(address))?;
+        let deadline = Instant::now() + self.timeout;
+        let mut told = Attempts::default();
+        loop {
+            let mut connected = false;
+            told.is_unimplemented = true;
+            told.unreachable.clear();
+            for address in &self.addresses {
+                let channel = self.credentials.connect(address, deadline).await;
+                let Ok(channel) = channel.map_err(|fault| told.unreachable.push((address.clone(), fault))) else { continue };
+                connected = true;
+                let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
+                let attempt = Attempt {
+                    address: address.clone(),
+                    channel,
+                    timeout: within,
+                    authorization: self.credentials.authorization(),
+                };
+                let status = match timeout(within, send(attempt)).await {
+                    Ok(Ok(response)) => return Ok(response.into_inner()),
+                    Ok(Err(status)) => status,
+                    Err(_) => Status::deadline_exceeded("no response in time"),
+                };
+                told.record(address, &status);
+                match effect_of(&status) {
+                    // An earlier attempt may still be in flight, and succeed where this one failed.
+                    Effect::None if told.may_have_happened && is_transient_refusal(&status) => {}
+                    Effect::None if told.may_have_happened && hides_earlier_attempt(&status) => {
+                        return Err(self.give_up(call, told));
+                    }
+                    Effect::None => return Err(refusal(call, &status)),
+                    Effect::Retry => {}
+                    Effect::Unknown => told.may_have_happened |= call.check_command.is_some(),
+                }
+            }
+            told.is_unimplemented &= connected;
+            let is_hopeless = told.is_unimplemented || !connected && told.last_error.is_none();
+            if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
+                return Err(self.give_up(call, told));
+            }
+            sleep(CLI_RETRY_DELAY).await;
+        }
+    }
+
+    fn give_up(&self, call: &Call, told: Attempts) -> Failure {
+        let within = humantime::format_duration(self.timeout);
+        let asked = self.addresses.join(", ");
+        let code = match (told.may_have_happened, &told.last_error) {
+            (true, _) => Code::OutcomeUnknown,
+            (false, Some(_)) if told.is_unimplemented => Code::Failed,
+            (false, Some(_)) => Code::TimedOut,
+            (false, None) => Code::Unreachable,
+        };
+        let last = told.last_error.unwrap_or(asked);
+        match code {
+            _ if told.is_unimplemented => Failure::new(
+                code,
+                format!("{}: the server does not implement this call; {last}", call.action),
+                format!("check that {} is the right port, and that the node runs the same version", self.flag),
+            ),
+            Code::OutcomeUnknown => Failure::new(
+                code,
+                format!("{}: outcome unknown after {within} ({last})", call.action),
+                format!(
+                    "it is safe to retry: {}; or check with: {}",
+                    call.retry_command.as_deref().unwrap_or("repeat the command"),
+                    call.check_command.as_deref().unwrap_or_default()
+                ),
+            ),
+            Code::TimedOut => Failure::new(
+                code,
+                format!("{}: not done within {within}; last response from {last}", call.action),
+                format!(
+                    "find the leader with `stampede status` and retry with its address in {}, or increase --timeout",
+                    self.flag
+                ),
+            ),
+            _ => {
+                let each: Vec<String> =
+                    told.unreachable.iter().map(|(address, fault)| format!("{address} ({fault})")).collect();
+                let next = told.unreachable.first().map_or(Cause::Network, |(_, fault)| fault.cause).next_step();
+                Failure::new(
+                    code,
+                    format!("{}: cannot connect to {}", call.action, each.join(", ")),
+                    format!("{next}; {} host:port,host:port selects other nodes", self.flag),
+                )
+            }
+        }
+    }
+}
+
+/// Reports a denial as such, for a command that asks several nodes and cannot go on.
+pub(super) fn fail_if_denied<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Result<(), Failure> {
+    failures.into_iter().find(|failure| failure.code == Code::Denied).cloned().map_or(Ok(()), Err)
+}
+
+/// Whether the refusal does not reveal what an earlier attempt did. That may have formed the
+/// cluster, or have run before the credentials were revoked.
+fn hides_earlier_attempt(status: &Status) -> bool {
+    [ALREADY_INITIALIZED, MEMBERS_INVALID, "CREDENTIALS_INVALID", "TLS_REQUIRED"].contains(&reason_of(status).as_str())
+}
+
+/// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
+const MEMBERSHIP_REFUSALS: [&str; 6] =
+    ["CHANGE_IN_PROGRESS", "MEMBER_RUNNING", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
+
+/// Whether the refusal is transient, so that an earlier attempt still in flight may yet succeed.
+fn is_transient_refusal(status: &Status) -> bool {
+    let reason = reason_of(status);
+    MEMBERSHIP_REFUSALS.contains(&reason.as_str()) || Refusal::of_reason(&reason, "").is_some_and(Refusal::may_pass)
+}
+
+fn reason_of(status: &Status) -> String {
+    status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
+}
+
+/// Whether the call timed out without a server's reason: tonic's "Timeout expired", or our own "no
+/// response in time".
+fn is_bare_timeout(status: &Status) -> bool {
+    matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && reason_of(status).is_empty()
+}
+
+fn message_of(status: &Status) -> &str {
+    if status.message().is_empty() { status.code().description() } else { status.message() }
+}
+
+/// Reads the effect from the error details. A status without them comes from a gRPC library, a
+/// proxy or a broken connection, and says nothing about what the ledger did, whatever its code.
+fn effect_of(status: &Status) -> Effect {
+    match status.get_details_error_info().and_then(|info| info.metadata.get("effect").cloned()).as_deref() {
+        Some("none") => Effect::None,
+        Some("retry") => Effect::Retry,
+        _ => Effect::Unknown,
+    }
+}
+
+pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
+    let reason = reason_of(status);
+    let fields: Vec<String> = status
+        .get_details_bad_request()
+        .map(|bad| bad.field_violations.into_iter().map(|violation| format!("{} {}", violation.field, violation.description)))
+        .into_iter()
+        .flatten()
+        .collect();
+    let told = if fields.is_empty() { status.message().to_owned() } else { fields.join("; ") };
+    let message =
+        if reason.is_empty() { format!("{}: {told}", call.action) } else { format!("{}: {told} ({reason})", call.action) };
+    let (code, next) = advice(&reason, status.code());
+    Failure::new(code, message, next)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn servers(addresses: &[&str]) -> Servers {
+        let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
+        Servers { addresses, flag: "--server", timeout: Duration::from_secs(60), credentials: Credentials::default() }
+    }
+
+    /// A call that ends by timing out gets enough time for its attempts on a busy machine; any
+    /// other gets a minute. The rows of a table run concurrently, so that a test waits only once.
+    fn ending_with(expected: Code, address: &str) -> Servers {
+        let patient = servers(&[address]);
+        let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);
+        if runs_out { Servers { timeout: Duration::from_secs(5), ..patient } } else { patient }
+    }
+
+    fn write() -> Call {
+        Call::write("placing the order", "stampede order get 1", "stampede order place --order-id 1")
+    }
+
+    fn refused(code: GrpcCode, reason: &str, effect: &str) -> Status {
+        let details =
+            tonic_types::ErrorDetails::with_error_info(reason, "stampede", [("effect".to_owned(), effect.to_owned())]);
+        Status::with_error_details(code, "told", details)
+    }
+
+    fn with_effect(effect: &str) -> Status {
+        refused(GrpcCode::Unavailable, "ANY", effect)
+    }
+
+    /// Accepts connections and never responds.
+    async fn silent_listener() -> (tokio::net::TcpListener, String) {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        (listener, address)
+    }
+
+    #[tokio::test]
+    async fn maps_each_failure_to_its_exit_code() {
+        let read = Call::read("reading");
+        let table = [
+            (write(), with_effect("none"), Code::Failed),
+            (write(), refused(GrpcCode::InvalidArgument, "INVALID_FIELD", "none"), Code::Usage),
+            (read.clone(), refused(GrpcCode::NotFound, "ORDER_UNKNOWN", "none"), Code::NotFound),
+            (write(), with_effect("retry"), Code::TimedOut),
+            (write(), with_effect("unknown"), Code::OutcomeUnknown),
+            // Not from the ledger: a proxy may return these after the call was executed.
+            (write(), Status::unavailable("broken pipe"), Code::OutcomeUnknown),
+            (write(), Status::not_found("no such route"), Code::OutcomeUnknown),
+            (write(), Status::failed_precondition("proxy"), Code::OutcomeUnknown),
+            (write(), Status::out_of_range("decoded message length too large"), Code::OutcomeUnknown),
+            (write(), Status::unimplemented(""), Code::OutcomeUnknown),
+            (read.clone(), Status::unavailable("broken pipe"), Code::TimedOut),
+            (read.clone(), Status::unimplemented(""), Code::Failed),
+        ];
+        futures_util::future::join_all(table.map(async |(call, status, expected)| {
+            let (_listener, address) = silent_listener().await;
+            let result = ending_with(expected, &address).call::<()>(&call, async |_| Err(status.clone())).await;
+            assert_eq!(result.unwrap_err().code, expected, "{status:?}");
+        }))
+        .await;
+    }
+
+    #[tokio::test]
+    async fn transient_refusal_after_unknown_attempt_stays_unknown() {
+        let table = [
+            ("SERIES_UNKNOWN", Code::OutcomeUnknown),
+            ("STOCK_EXHAUSTED", Code::OutcomeUnknown),
+            // A retry may be refused because of its own first attempt, which is still in progress.
+            ("CHANGE_IN_PROGRESS", Code::OutcomeUnknown),
+            ("QUORUM_AT_RISK", Code::OutcomeUnknown),
+            ("MEMBER_BEHIND", Code::OutcomeUnknown),
+            ("MEMBERS_FULL", Code::OutcomeUnknown),
+            ("MEMBER_UNKNOWN", Code::OutcomeUnknown),
+            ("ORDER_UNKNOWN", Code::OutcomeUnknown),
+            ("REFUND_UNKNOWN", Code::OutcomeUnknown),
+            ("ORDER_NOT_ISSUED", Code::OutcomeUnknown),
+            ("VOID_WINDOW_CLOSED", Code::OutcomeUnknown),
+            ("POLICY_VERSION_SKIPPED", Code::OutcomeUnknown),
+            ("ORDER_STAMPED", Code::Failed),
+            ("REFUND_REUSED", Code::Failed),
+            (ALREADY_INITIALIZED, Code::OutcomeUnknown),
+            (MEMBERS_INVALID, Code::OutcomeUnknown),
+            ("CREDENTIALS_INVALID", Code::OutcomeUnknown),
+            ("ORDER_ID_REUSED", Code::Failed),
+        ];
+        futures_util::future::join_all(table.map(async |(reason, expected)| {
+            let (_listener, address) = silent_listener().await;
+            let attempts = std::cell::Cell::new(0);
+            let (servers, write) = (ending_with(expected, &address), write());
+            let result = servers.call::<()>(&write, async |_| {
+                attempts.set(attempts.get() + 1);
+                Err(if attempts.get() == 1 { Status::unavailable("gone") } else { refused(GrpcCode::NotFound, reason, "none") })
+            });
+            let failure = result.await.unwrap_err();
+            assert_eq!(failure.code, expected, "{reason}: {failure}");
+            if expected == Code::OutcomeUnknown {
+                assert!(failure.next.contains("stampede order place --order-id 1"), "{failure}");
+            }
+        }))
+        .await;
+    }
+
+    #[tokio::test]
+    async fn attempt_deadline_is_within_the_remaining_time() {
+        let (_listener, address) = silent_listener().await;
+        let short = ending_with(Code::TimedOut, &address);
+        let read = Call::read("reading");
+        let result = short.call::<()>(&read, async |attempt| {
+            let told = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
+            assert!(attempt.timeout <= short.timeout, "{told}");
+            Err(with_effect("retry"))
+        });
+        assert_eq!(result.await.unwrap_err().code, Code::TimedOut);
+    }
+
+    #[test]
+    fn timeout_does_not_hide_the_servers_reason() {
+        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time")] {
+            let mut told = Attempts::default();
+            told.record("a:1", &with_effect("retry"));
+            told.record("b:1", &silence);
+            assert_eq!(told.last_error.as_deref(), Some("a:1: told"));
+        }
+    }
+
+    #[tokio::test]
+    async fn unreachable_server_fails_fast() {
+        let started = Instant::now();
+        let failure =
+            servers(&["127.0.0.1:1"]).call::<()>(&write(), async |_| unreachable!("no connection")).await.unwrap_err();
+        assert_eq!(failure.code, Code::Unreachable, "{failure}");
+        assert!(started.elapsed() < Duration::from_secs(30), "it must not wait for the timeout");
+    }
+
+    #[tokio::test]
+    async fn unreachable_server_is_skipped() {
+        let (listener, gone) = silent_listener().await;
+        drop(listener);
+        let (_listener, address) = silent_listener().await;
+        let answer = servers(&[&gone, &address]).call(&write(), async |_| Ok(Response::new(7))).await;
+        assert_eq!(answer, Ok(7));
+    }
+}

@@ -1,0 +1,76 @@
+//! Global options, which every command accepts: the nodes, the credentials and the output format.
+
+use std::time::Duration;
+
+use clap::Args;
+
+use super::connection::credentials::Credentials;
+use super::connection::{Servers, addresses};
+use super::output::Format;
+use super::security::context;
+use super::values;
+use crate::operations::exit::Failure;
+
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Global options")]
+pub(super) struct Global {
+    /// Client addresses of the nodes, as comma-separated host:port; tried in order [default: the
+    /// context's, or 127.0.0.1:7700]
+    #[arg(long, global = true, value_name = "HOST:PORT", env = addresses::SERVER.variable, value_delimiter = ',')]
+    pub(super) server: Vec<String>,
+    /// Admin addresses of the nodes, as comma-separated host:port, or unix:PATH for a node's local
+    /// socket [default: the context's, or 127.0.0.1:7703]
+    #[arg(long, global = true, value_name = "HOST:PORT", env = addresses::ADMIN.variable, value_delimiter = ',')]
+    pub(super) admin: Vec<String>,
+    /// Context that provides the addresses and credentials, or `none` [default: the current one]
+    #[arg(long, global = true, value_name = "NAME", env = "STAMPEDE_CONTEXT")]
+    pub(super) context: Option<String>,
+    /// Use TLS: folder with ca.crt, and with tls.crt and tls.key for a client certificate
+    #[arg(long, global = true, value_name = "DIR", env = "STAMPEDE_TLS_DIR")]
+    pub(super) tls_dir: Option<String>,
+    /// File with an API key
+    #[arg(long, global = true, value_name = "FILE", env = "STAMPEDE_API_KEY_FILE")]
+    pub(super) api_key_file: Option<String>,
+    #[arg(skip)]
+    pub(super) credentials: Credentials,
+    #[arg(skip)]
+    pub(super) webhook: Vec<String>,
+    /// Time limit for the whole command, including retries
+    #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = values::duration)]
+    pub(super) timeout: Duration,
+    /// Output format
+    #[arg(short, long, global = true, value_name = "FORMAT", value_enum, ignore_case = true, default_value_t = Format::Table)]
+    pub(super) output: Format,
+}
+
+impl Global {
+    pub(super) fn servers(&self) -> Servers {
+        Servers {
+            addresses: self.server.clone(),
+            flag: "--server",
+            timeout: self.timeout,
+            credentials: self.credentials.clone(),
+        }
+    }
+
+    pub(super) fn admins(&self) -> Servers {
+        Servers { addresses: self.admin.clone(), flag: "--admin", timeout: self.timeout, credentials: self.credentials.clone() }
+    }
+
+    /// Returns the admin port of one node.
+    pub(super) fn admin_at(&self, address: &str) -> Servers {
+        Servers { addresses: vec![address.to_owned()], ..self.admins() }
+    }
+
+    /// Takes from the context what the flags and their variables leave open.
+    pub(super) fn in_context(self) -> Result<Self, Failure> {
+        let context = context::selected(self.context.as_deref())?.overridden_by(&self)?;
+        Ok(Self {
+            server: addresses::SERVER.or_default(context.server),
+            admin: addresses::ADMIN.or_default(context.admin),
+            webhook: addresses::WEBHOOK.or_default(context.webhook),
+            credentials: Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref()),
+            ..self
+        })
+    }
+}

@@ -1,0 +1,227 @@
+//! `events`: follows the ledger's event stream.
+
+use std::io;
+use std::str::FromStr;
+
+use clap::Args;
+use hex::FromHex;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+use tonic::Streaming;
+
+use super::order::short_name;
+use super::payment::{correct, reverse};
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output::{self, note};
+use crate::input::typed;
+use crate::limits::WATCH_PROGRESS_INTERVAL;
+use crate::operations::exit::Failure;
+use crate::operations::telemetry::escape;
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::ledger_event::Event;
+use crate::proto::admin::{LedgerEntry, WatchLedgerRequest, WatchLedgerResponse};
+
+#[derive(Debug, Args)]
+pub(crate) struct EventsArgs {
+    /// Where to start: a log index, or the `next` value of the last line read. A `next` value
+    /// resumes without duplicates or gaps, and is refused if the ledger has a different history
+    #[arg(long, value_name = "NEXT", default_value = "0")]
+    from: Position,
+    /// Exit after this many events
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u64>)]
+    limit: Option<u64>,
+}
+
+/// Resume position: a log entry, and the number of its events that were already read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Position {
+    log_index: u64,
+    events: usize,
+    /// Hash of the entry's audit record, which identifies the history.
+    record: Option<[u8; 32]>,
+}
+
+impl FromStr for Position {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut parts = text.splitn(3, '.');
+        let log_index = parts.next().and_then(|part| part.parse().ok());
+        let events = parts.next().map_or(Some(0), |part| part.parse().ok());
+        let record = parts.next().map(<[u8; 32]>::from_hex).transpose();
+        match (log_index, events, record) {
+            (Some(log_index), Some(events), Ok(record)) => Ok(Self { log_index, events, record }),
+            _ => Err("must be a log index, or the `next` value of a line, with or without its last part".to_owned()),
+        }
+    }
+}
+
+/// Prints one JSON object per line regardless of `--output`, because a table cannot be endless.
+/// Resumes at any available server when a stream ends.
+pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure> {
+    if let Some(record) = args.from.record {
+        // The server checks the hash only for a watch that starts after the entry. The entry is
+        // then read anyway, because some of its events may be unread.
+        let behind = WatchLedgerRequest { from_index: args.from.log_index.saturating_add(1), after: record.to_vec() };
+        watch(global, &behind).await?;
+    }
+    let mut next = WatchLedgerRequest { from_index: args.from.log_index, after: Vec::new() };
+    let mut left = args.limit.unwrap_or(u64::MAX);
+    while left > 0 {
+        let mut answers = watch(global, &next).await.map_err(|failure| match next.from_index > args.from.log_index {
+            true => Failure { next: "resume with the `next` value of the last line read: --from NEXT".to_owned(), ..failure },
+            false => failure,
+        })?;
+        if print_until_interrupted(&mut answers, args.from, &mut next, &mut left).await.is_err() {
+            // The reader has closed the pipe (`| head`), which is not an error.
+            return Ok(());
+        }
+    }
+    Ok(())
+}
+
+async fn watch(global: &Global, request: &WatchLedgerRequest) -> Result<Streaming<WatchLedgerResponse>, Failure> {
+    let call = Call::read("watching the ledger");
+    global.admins().call(&call, async |to| Client::new(to.channel()).watch_ledger(to.request(request.clone())).await).await
+}
+
+/// # Errors
+/// Standard output is closed.
+async fn print_until_interrupted(
+    answers: &mut Streaming<WatchLedgerResponse>,
+    from: Position,
+    next: &mut WatchLedgerRequest,
+    left: &mut u64,
+) -> io::Result<()> {
+    loop {
+        // The server sends progress messages regularly, so silence means that it is gone.
+        let Ok(answer) = timeout(3 * WATCH_PROGRESS_INTERVAL, answers.message()).await else { return Ok(()) };
+        match answer {
+            Ok(Some(answer)) => {
+                for line in answer.entry.iter().flat_map(|entry| lines(entry, &answer.next_after, from)) {
+                    output::write_line(&escape(&line.to_string()))?;
+                    *left -= 1;
+                    if *left == 0 {
+                        return Ok(());
+                    }
+                }
+                if answer.next_index != next.from_index {
+                    *next = WatchLedgerRequest { from_index: answer.next_index, after: answer.next_after };
+                }
+            }
+            Ok(None) => return Ok(()),
+            Err(status) => {
+                note!("stream interrupted at log index {}: {}", next.from_index, status.message());
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// Renders the entry's events after `from`. `record` is the hash of the entry's audit record.
+fn lines(entry: &LedgerEntry, record: &[u8], from: Position) -> impl Iterator<Item = Value> {
+    let record = hex::encode(record);
+    let known = if entry.log_index == from.log_index { from.events } else { 0 };
+    let line = move |(nth, event): (usize, &crate::proto::admin::LedgerEvent)| {
+        let (name, mut line) = event.event.as_ref().map_or(("unknown", json!({})), describe);
+        line["event"] = json!(name);
+        line["log_index"] = json!(entry.log_index);
+        line["offset"] = json!(event.offset);
+        line["ledger_time_ms"] = json!(entry.ledger_time_ms);
+        line["next"] = json!(format!("{}.{nth}.{record}", entry.log_index));
+        line
+    };
+    (1..).zip(&entry.events).skip(known).map(line)
+}
+
+fn describe(event: &Event) -> (&'static str, Value) {
+    match event {
+        Event::SeriesOpened(series) => (
+            "series_opened",
+            json!({"series": series.series_code, "first_number": series.first_number, "capacity": series.capacity,
+                "face_value_idr": series.face_value_idr, "payment_window_ms": series.payment_window_ms,
+                "floor": series.floor}),
+        ),
+        Event::OrderPlaced(order) => (
+            "order_placed",
+            json!({"order_id": order.order_id, "account_id": order.account_id, "series": order.series_code,
+                "quantity": order.quantity, "amount_idr": order.amount_idr, "expires_at_ms": order.expires_at_ms}),
+        ),
+        Event::PaymentRecorded(paid) => {
+            let name = paid.payment.clone().unwrap_or_default();
+            let serials = paid.serials.as_ref();
+            (
+                "payment_recorded",
+                json!({"payment": format!("{}/{}", name.gateway, name.payment_id), "order_id": paid.order_id,
+                    "amount_idr": paid.amount_idr, "outcome": short_name(paid.outcome().as_str_name(), "PAYMENT_OUTCOME_"),
+                    "series": serials.map(|serials| &serials.series_code), "first_number": serials.map(|serials| serials.first_number),
+                    "stamps": serials.map(|serials| serials.quantity), "fee_idr": paid.fee_idr}),
+            )
+        }
+        Event::PaymentReversed(reversed) => ("payment_reversed", Value::from_iter(reverse::describe(reversed.clone()))),
+        Event::EntryCorrected(correction) => ("entry_corrected", Value::from_iter(correct::describe(correction.clone()))),
+        Event::OrderCancelled(order) => ("order_cancelled", json!({"order_id": order.order_id})),
+        Event::OrderExpired(order) => ("order_expired", json!({"order_id": order.order_id})),
+        Event::OrderVoided(order) => ("order_voided", json!({"order_id": order.order_id, "refund_due_idr": order.refund_idr})),
+        Event::DocumentStamped(stamp) => (
+            "document_stamped",
+            json!({"order_id": stamp.order_id, "document_sha256": hex::encode(&stamp.document_sha256),
+                "series": stamp.series_code, "number": stamp.number}),
+        ),
+        Event::RefundSettled(refund) => (
+            "refund_settled",
+            json!({"payment": format!("{}/{}", refund.gateway, refund.payment_id), "amount_idr": refund.amount_idr,
+                "reference": refund.reference}),
+        ),
+        Event::PolicySet(policy) => (
+            "policy_set",
+            json!({"version": policy.version, "void_refund_percent": policy.void_refund_percent,
+                "void_window_ms": policy.void_window_ms}),
+        ),
+        Event::HistoryRestored(restore) => {
+            ("history_restored", json!({"old_cluster_id": restore.old_cluster_id, "restored_at_ms": restore.restored_at_ms}))
+        }
+        Event::SerialKeyRotated(rotation) => {
+            ("serial_key_rotated", json!({"from_key_check": rotation.from_key_check, "to_key_check": rotation.to_key_check}))
+        }
+        Event::SerialsSkipped(skipped) => {
+            let gap = skipped.gap.unwrap_or_default();
+            (
+                "serials_skipped",
+                json!({"series": skipped.series_code, "first_number": gap.first_number, "end_number": gap.end_number}),
+            )
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::admin::{LedgerEvent, OrderEnded};
+
+    fn expired(orders: &[&str]) -> LedgerEntry {
+        // All events come from one command, so they have the same offset.
+        let event = |order_id: &&str| {
+            let event = Event::OrderExpired(OrderEnded { order_id: (*order_id).to_owned() });
+            LedgerEvent { offset: 0, event: Some(event) }
+        };
+        LedgerEntry { log_index: 812, events: orders.iter().map(event).collect(), ..LedgerEntry::default() }
+    }
+
+    #[test]
+    fn resumes_after_any_line_even_within_an_entry() {
+        let entry = expired(&["a", "b", "c"]);
+        let read = |from: &str| lines(&entry, &[7; 32], from.parse().unwrap()).collect::<Vec<_>>();
+        let all = read("812");
+        assert_eq!(all.len(), 3);
+        for (known, line) in (1..).zip(&all) {
+            assert_eq!(read(line["next"].as_str().unwrap()), all[known..], "after {line}");
+        }
+        assert_eq!(read("811.2"), all, "the count refers to another entry");
+        assert_eq!(read("812.1"), all[1..], "the hash is optional");
+        for bad in ["", "812.", ".1", "812.1.", "812.1.2", "-1", "now"] {
+            assert!(bad.parse::<Position>().is_err(), "{bad}");
+        }
+    }
+}

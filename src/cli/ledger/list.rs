@@ -1,0 +1,211 @@
+//! `order list` and `payment list`: filtered lists from one snapshot of the ledger.
+
+use std::cell::RefCell;
+
+use clap::{Args, ValueEnum};
+use serde_json::json;
+use tonic::{Response, Status};
+
+use super::order::short_name;
+use super::payment;
+use crate::cli::Global;
+use crate::cli::connection::{Attempt, Call, Servers};
+use crate::cli::output::pages::{self, Page, Printed, page_size};
+use crate::cli::output::{Record, counted, note};
+use crate::cli::values::PeriodArgs;
+use crate::input::typed;
+use crate::operations::exit::Failure;
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
+use crate::proto::v1::{Order, OrderState, Payment, ReadMark};
+
+#[derive(Debug, Args)]
+pub(crate) struct OrdersArgs {
+    /// Only orders in this state; may be repeated
+    #[arg(long, ignore_case = true)]
+    state: Vec<OrderStateArg>,
+    /// Only orders of this account
+    #[arg(long)]
+    account: Option<String>,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PaymentsArgs {
+    /// Only payments in this state; may be repeated
+    #[arg(long, ignore_case = true)]
+    state: Vec<PaymentStateArg>,
+    /// Only payments through this gateway
+    #[arg(long, value_parser = typed::gateway)]
+    gateway: Option<String>,
+    /// Only payments for this order
+    #[arg(long, value_name = "ORDER_ID")]
+    order: Option<uuid::Uuid>,
+    /// Only payments for orders of this account
+    #[arg(long)]
+    account: Option<String>,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Debug, Args)]
+struct Common {
+    #[command(flatten)]
+    period: PeriodArgs,
+    /// Maximum number of records; unlimited by default
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u32>)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum OrderStateArg {
+    #[value(alias = "awaiting_payment")]
+    AwaitingPayment,
+    Issued,
+    Cancelled,
+    Expired,
+    Voided,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum PaymentStateArg {
+    /// The payment backs issued stamps
+    Applied,
+    /// A refund is due and has not been paid out
+    #[value(alias = "refund_due")]
+    RefundDue,
+    /// The refund was paid out
+    Refunded,
+    /// Money that was not owed went back at the gateway
+    Reversed,
+}
+
+pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Failure> {
+    let states = args.state.iter().map(|state| match state {
+        OrderStateArg::AwaitingPayment => OrderState::AwaitingPayment.into(),
+        OrderStateArg::Issued => OrderState::Issued.into(),
+        OrderStateArg::Cancelled => OrderState::Cancelled.into(),
+        OrderStateArg::Expired => OrderState::Expired.into(),
+        OrderStateArg::Voided => OrderState::Voided.into(),
+    });
+    let [from, until] = args.common.period.bounds()?;
+    let mut request = ListOrdersRequest {
+        page_size: page_size(args.common.limit),
+        page_token: String::new(),
+        states: states.collect(),
+        account_id: args.account.unwrap_or_default(),
+        placed_from_ms: from,
+        placed_until_ms: until,
+    };
+    let mut list = List::new(global, "listing orders");
+    let columns = ["order_id", "account_id", "series", "quantity", "amount_idr", "state", "placed_at_ms", "paid_by"];
+    let page = async |page_token| {
+        request.page_token = page_token;
+        let page = list.fetch_page(async |to| Client::new(to.channel()).list_orders(to.request(request.clone())).await).await?;
+        list.mark = page.mark;
+        let records = page.orders.into_iter().map(describe_order).collect();
+        Ok(Page { records, next_page_token: page.next_page_token })
+    };
+    let printed = pages::print(global.output, &columns, args.common.limit, page).await?;
+    list.print_summary("order", printed.as_ref());
+    Ok(())
+}
+
+pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), Failure> {
+    let states = args.state.iter().map(|state| match state {
+        PaymentStateArg::Applied => PaymentState::Applied.into(),
+        PaymentStateArg::RefundDue => PaymentState::RefundDue.into(),
+        PaymentStateArg::Refunded => PaymentState::Refunded.into(),
+        PaymentStateArg::Reversed => PaymentState::Reversed.into(),
+    });
+    let [from, until] = args.common.period.bounds()?;
+    let mut request = ListPaymentsRequest {
+        page_size: page_size(args.common.limit),
+        page_token: String::new(),
+        states: states.collect(),
+        gateway: args.gateway.unwrap_or_default(),
+        recorded_from_ms: from,
+        recorded_until_ms: until,
+        account_id: args.account.unwrap_or_default(),
+        order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
+    };
+    let mut list = List::new(global, "listing payments");
+    let page = async |page_token| {
+        request.page_token = page_token;
+        let page =
+            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        list.mark = page.mark;
+        // A node of an earlier release ignores this filter.
+        let wanted =
+            page.payments.into_iter().filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
+        let records = wanted.map(|payment| payment::describe(global.output, payment)).collect();
+        Ok(Page { records, next_page_token: page.next_page_token })
+    };
+    let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
+    list.print_summary("payment", printed.as_ref());
+    Ok(())
+}
+
+/// Passes on every payment that matches, as of the log index that it returns.
+pub(super) async fn each_payment(
+    global: &Global,
+    filter: ListPaymentsRequest,
+    mut take: impl FnMut(Payment),
+) -> Result<u64, Failure> {
+    let (mut list, mut request) =
+        (List::new(global, "listing payments"), ListPaymentsRequest { page_size: page_size(None), ..filter });
+    loop {
+        let page =
+            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        page.payments.into_iter().for_each(&mut take);
+        if page.next_page_token.is_empty() {
+            return Ok(page.mark.unwrap_or_default().read_index);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// Paged list, pinned to the node that served the first page and holds the snapshot.
+struct List {
+    servers: Servers,
+    call: Call,
+    mark: Option<ReadMark>,
+}
+
+impl List {
+    fn new(global: &Global, doing: &'static str) -> Self {
+        Self { servers: global.admins(), call: Call::read(doing), mark: None }
+    }
+
+    async fn fetch_page<T>(&mut self, send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>) -> Result<T, Failure> {
+        let keeper = RefCell::default();
+        let page = self.servers.call(&self.call, async |to| {
+            keeper.replace(vec![to.address().to_owned()]);
+            send(&to).await
+        });
+        let page = page.await?;
+        self.servers.addresses = keeper.into_inner();
+        Ok(page)
+    }
+
+    fn print_summary(&self, what: &str, printed: Option<&Printed>) {
+        let (Some(printed), Some(mark)) = (printed, self.mark) else { return };
+        let more = if printed.has_more { "; there are more" } else { "" };
+        note!("{} as of log index {}{more}", counted(printed.records, what), mark.read_index);
+    }
+}
+
+fn describe_order(order: Order) -> Record {
+    let state = order.state().as_str_name();
+    vec![
+        ("order_id", json!(order.order_id)),
+        ("account_id", json!(order.account_id)),
+        ("series", json!(order.series_code)),
+        ("quantity", json!(order.quantity)),
+        ("amount_idr", json!(order.amount_idr)),
+        ("state", short_name(state, "ORDER_STATE_")),
+        ("placed_at_ms", json!(order.placed_at_ms)),
+        ("paid_by", json!(order.paid_by.map(|payment| format!("{}/{}", payment.gateway, payment.payment_id)))),
+    ]
+}

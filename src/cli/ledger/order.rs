@@ -1,0 +1,344 @@
+//! `order place|pay|get|cancel`.
+//!
+//! Ids are generated and printed before the first attempt, so the user can look up the outcome
+//! whatever happens to the connection.
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::{list, payment, void};
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output::{self, Format, Record, note, rupiah};
+use crate::input::typed;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use crate::proto::v1::{
+    CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome, PlaceOrderRequest,
+    ReadConsistency, Receipt, RecordPaymentRequest, SerialRange,
+};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum OrderCommand {
+    /// Place an order, which reserves stamps until it is paid or expires
+    Place(PlaceArgs),
+    /// Record the payment for an order, which issues its stamps
+    ///
+    /// Repeating the command, at any time, never records a second payment. A payment that cannot
+    /// issue stamps (a second payment, a wrong amount, a cancelled order) is recorded as a refund
+    /// due: see `stampede refund list`.
+    Pay(PayArgs),
+    /// List orders by id as of one moment, optionally filtered
+    List(list::OrdersArgs),
+    /// Show an order's state, price and stamp codes, and every payment that names it
+    Get(GetArgs),
+    /// Cancel an unpaid order and release its stamps
+    Cancel {
+        /// Order id, as printed by `order place`
+        order_id: Uuid,
+    },
+    /// Void a paid order whose stamps are unused; shows what is lost and asks for confirmation
+    ///
+    /// Only a whole order can be voided, and only within the policy's void window (`stampede
+    /// settings get`). Its serial numbers become permanently void. The policy sets the share that
+    /// is refunded, which then appears in `stampede refund list`.
+    Void(void::VoidArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PlaceArgs {
+    /// Series code, such as CPN: see `stampede series list`
+    #[arg(long, value_parser = typed::series)]
+    series: String,
+    /// Number of stamps
+    #[arg(long, default_value_t = 1, value_parser = typed::count::<u32>)]
+    quantity: u32,
+    /// Opaque id of the buyer, never a person's name or number
+    #[arg(long, default_value = "cli")]
+    account: String,
+    /// Order id, a UUID; generated if omitted. Repeating the command with the same id does not
+    /// place a second order
+    #[arg(long)]
+    order_id: Option<Uuid>,
+}
+
+/// Gateway name for money that did not come through a gateway.
+const MANUAL: &str = "manual";
+
+#[derive(Debug, Args)]
+pub(crate) struct PayArgs {
+    /// Order id, as printed by `order place`
+    order_id: Uuid,
+    /// Amount received, in whole rupiah; defaults to the order's price
+    #[arg(long, value_name = "RUPIAH", value_parser = typed::rupiah)]
+    amount_idr: Option<i64>,
+    /// The part of --amount-idr that the buyer paid on top of the price
+    #[arg(long, value_name = "RUPIAH", requires = "amount_idr", value_parser = typed::rupiah)]
+    fee_idr: Option<i64>,
+    /// Gateway that took the money, such as midtrans, or `manual` if there was none. Required: the
+    /// gateway may still report the payment, and under a different name it would count as a second
+    /// payment and become a refund due
+    #[arg(long, value_parser = typed::gateway)]
+    gateway: Option<String>,
+    /// The payment's id in the gateway's notifications, as in the `payment` field of the
+    /// `webhook_notice` log line. The same id means the same payment. For Midtrans it is the
+    /// merchant's `order_id`, not Midtrans' `transaction_id`. Optional only with `manual`, where it
+    /// defaults to the order id, so that an order has one such payment; money received a second
+    /// time needs its own id
+    #[arg(long)]
+    payment_id: Option<String>,
+    /// Do not ask before recording money that issues no stamps
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GetArgs {
+    /// Order id, as printed by `order place`
+    order_id: Uuid,
+    /// Read the node's local state, which may be stale; responds at once, even without a leader
+    #[arg(long)]
+    stale: bool,
+}
+
+pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Failure> {
+    let record = match command {
+        OrderCommand::Place(args) => place(global, args).await?,
+        OrderCommand::Pay(args) => pay(global, args).await?,
+        OrderCommand::List(args) => return list::orders(global, args).await,
+        OrderCommand::Get(args) => return get(global, args.order_id, args.stale).await.map(|found| show(global.output, found)),
+        OrderCommand::Cancel { order_id } => cancel(global, order_id).await?,
+        OrderCommand::Void(args) => void::run(global, &args).await?,
+    };
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
+    let order_id = args.order_id.unwrap_or_else(Uuid::now_v7).to_string();
+    note!("placing order {order_id}");
+    let again = format!(
+        "stampede order place --order-id {order_id} --series {} --quantity {} --account {}",
+        args.series, args.quantity, args.account
+    );
+    let call = Call::write("placing the order", format!("stampede order get {order_id}"), again);
+    let message = PlaceOrderRequest {
+        order_id: order_id.clone(),
+        account_id: args.account,
+        series_code: args.series,
+        quantity: args.quantity,
+    };
+    let placed = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).place_order(to.request(message.clone())).await)
+        .await?;
+    let mut record = vec![
+        ("order_id", json!(order_id)),
+        ("amount_idr", json!(placed.amount_idr)),
+        ("expires_at_ms", json!(placed.expires_at_ms)),
+    ];
+    record.extend(describe_receipt(placed.receipt));
+    Ok(record)
+}
+
+async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
+    let Some(gateway) = args.gateway.filter(|gateway| gateway == MANUAL || args.payment_id.is_some()) else {
+        let message =
+            "the payment lacks a gateway or id, and would count twice if its gateway reported it: nothing was changed";
+        let next =
+            "add --gateway and --payment-id, as in the gateway's notifications, or --gateway manual if there was no gateway";
+        return Err(Failure::new(Code::Usage, message, next));
+    };
+    let (payment_id, amount_idr) = match (args.payment_id, args.amount_idr) {
+        (Some(payment_id), Some(amount_idr)) => (payment_id, amount_idr),
+        (payment_id, amount_idr) => {
+            let order = get(global, args.order_id, false).await?.order.unwrap_or_default();
+            let payment_id = payment_id.map_or_else(|| default_payment_id(&order), Ok)?;
+            (payment_id, amount_idr.unwrap_or(order.amount_idr))
+        }
+    };
+    let fee_idr = args.fee_idr.unwrap_or(0);
+    if !args.yes && output::is_interactive() {
+        confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
+    }
+    note!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
+    let fee = args.fee_idr.map(|idr| format!(" --fee-idr {idr}")).unwrap_or_default();
+    let again = format!(
+        "stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}",
+        args.order_id
+    );
+    let call = Call::write("recording the payment", format!("stampede order get {}", args.order_id), again);
+    let message = RecordPaymentRequest {
+        gateway: gateway.clone(),
+        payment_id: payment_id.clone(),
+        order_id: args.order_id.to_string(),
+        amount_idr,
+        fee_idr,
+        ..RecordPaymentRequest::default()
+    };
+    let recorded = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(message.clone())).await)
+        .await?;
+    let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
+    if outcome != PaymentOutcome::Applied {
+        note!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
+    }
+    let mut record = vec![
+        ("order_id", json!(args.order_id.to_string())),
+        ("gateway", json!(gateway)),
+        ("payment_id", json!(payment_id)),
+        ("outcome", short_name(outcome.as_str_name(), "PAYMENT_OUTCOME_")),
+    ];
+    record.extend(describe_serials(recorded.serials));
+    record.extend(describe_receipt(recorded.receipt));
+    Ok(record)
+}
+
+/// Asks before a payment that would issue nothing, which is usually a typing error.
+async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amount_idr: i64) -> Result<(), Failure> {
+    let why = match get(global, order_id, false).await {
+        Ok(found) => why_nothing_is_issued(&found.order.unwrap_or_default(), name, amount_idr),
+        Err(failure) if failure.code == Code::NotFound => Some("there is no such order".to_owned()),
+        // A gateway may record payments, but may not read orders.
+        Err(failure) if failure.code == Code::Denied => None,
+        Err(failure) => return Err(failure),
+    };
+    let Some(why) = why else { return Ok(()) };
+    let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it?", rupiah(amount_idr));
+    if output::agrees(&question) {
+        return Ok(());
+    }
+    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check the order id and --amount-idr"))
+}
+
+fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> Option<String> {
+    match &order.paid_by {
+        Some(paid) if (paid.gateway.as_str(), paid.payment_id.as_str()) == name => None,
+        Some(paid) => Some(format!("the order was already paid by {}/{}", paid.gateway, paid.payment_id)),
+        None if order.state() == OrderState::Cancelled => Some("the order is cancelled".to_owned()),
+        None => (order.amount_idr != amount_idr).then(|| format!("the order costs {}", rupiah(order.amount_idr))),
+    }
+}
+
+/// Returns the default id of a manual payment.
+///
+/// # Errors
+/// Fails if another payment has already paid the order, because this one would be a second.
+fn default_payment_id(order: &Order) -> Result<String, Failure> {
+    match &order.paid_by {
+        Some(other) if (other.gateway.as_str(), &other.payment_id) != (MANUAL, &order.order_id) => {
+            let message = format!("the order was already paid by {}/{}: nothing was changed", other.gateway, other.payment_id);
+            let next =
+                "if money was received twice, record it with its own --gateway and --payment-id: it becomes a refund due";
+            Err(Failure::new(Code::RefusedForSafety, message, next))
+        }
+        _ => Ok(order.order_id.clone()),
+    }
+}
+
+pub(crate) async fn get(global: &Global, order_id: Uuid, is_stale: bool) -> Result<GetOrderResponse, Failure> {
+    let consistency = if is_stale { ReadConsistency::Stale } else { ReadConsistency::Linearizable };
+    let message = GetOrderRequest { order_id: order_id.to_string(), consistency: consistency.into() };
+    let call = Call::read("reading the order");
+    global.servers().call(&call, async |to| Client::new(to.channel()).get_order(to.request(message.clone())).await).await
+}
+
+async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
+    let again = format!("stampede order cancel {order_id}");
+    let call = Call::write("cancelling the order", format!("stampede order get {order_id}"), again);
+    let message = CancelOrderRequest { order_id: order_id.to_string() };
+    let cancelled = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).cancel_order(to.request(message.clone())).await)
+        .await?;
+    let mut record = vec![("order_id", json!(order_id.to_string())), ("state", json!("cancelled"))];
+    record.extend(describe_receipt(cancelled.receipt));
+    Ok(record)
+}
+
+/// Prints an order and its payments: in a table below it, by name in CSV, and otherwise nested.
+fn show(format: Format, found: GetOrderResponse) {
+    let mut record = describe(found.order.unwrap_or_default());
+    let mut payments: Vec<_> = found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
+    if format == Format::Table {
+        output::print_record(format, record);
+        if !payments.is_empty() {
+            payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
+            output::print_line("");
+            output::print_records(format, &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(), payments);
+        }
+        if found.has_more_payments {
+            note!("later payments are left out: `stampede payment list --order ORDER_ID` shows them all");
+        }
+        return;
+    }
+    let names = || payments.iter().map(|payment| payment[0].1.clone()).collect();
+    record.push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
+    record.push(("has_more_payments", json!(found.has_more_payments)));
+    output::print_record(format, record);
+}
+
+fn describe(order: Order) -> Record {
+    let state = OrderState::try_from(order.state).unwrap_or_default();
+    let paid_by = order.paid_by.map(|name| format!("{}/{}", name.gateway, name.payment_id));
+    let mut record = vec![
+        ("order_id", json!(order.order_id)),
+        ("state", short_name(state.as_str_name(), "ORDER_STATE_")),
+        ("account_id", json!(order.account_id)),
+        ("series", json!(order.series_code)),
+        ("quantity", json!(order.quantity)),
+        ("amount_idr", json!(order.amount_idr)),
+        ("placed_at_ms", json!(order.placed_at_ms)),
+        ("expires_at_ms", json!(order.expires_at_ms)),
+        ("paid_by", json!(paid_by)),
+        ("stamped", json!(order.stamped)),
+        ("revoked", json!(order.revoked)),
+    ];
+    record.extend(describe_serials(order.serials));
+    record
+}
+
+fn describe_serials(serials: Option<SerialRange>) -> Record {
+    vec![
+        ("first_number", json!(serials.as_ref().map(|range| range.first_number))),
+        ("codes", json!(serials.map(|range| range.codes).unwrap_or_default())),
+    ]
+}
+
+pub(crate) fn describe_receipt(receipt: Option<Receipt>) -> Record {
+    let receipt = receipt.unwrap_or_default();
+    let position = receipt.position.unwrap_or_default();
+    vec![
+        ("log_index", json!(position.log_index)),
+        ("offset", json!(position.offset)),
+        ("replayed", json!(receipt.replayed)),
+        ("term", json!(receipt.term)),
+    ]
+}
+
+/// Shortens an enum name: `ORDER_STATE_ISSUED` becomes `issued`.
+pub(crate) fn short_name(name: &str, prefix: &str) -> Value {
+    json!(name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::v1::PaymentName;
+
+    #[test]
+    fn default_manual_payment_id_never_makes_a_second_payment() {
+        let paid_by = |gateway: &str, payment_id: &str| {
+            let name = PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
+            default_payment_id(&Order { order_id: "an-order".to_owned(), paid_by: Some(name), ..Order::default() })
+        };
+        let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
+        assert_eq!(default_payment_id(&waits), Ok("an-order".to_owned()));
+        assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "a repeat");
+        for (gateway, payment_id) in [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")] {
+            assert_eq!(paid_by(gateway, payment_id).unwrap_err().code, Code::RefusedForSafety, "{gateway}/{payment_id}");
+        }
+    }
+}

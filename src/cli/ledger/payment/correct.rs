@@ -1,0 +1,109 @@
+//! `payment correct`: undoes a wrong payment or settlement.
+
+use clap::Args;
+use serde_json::json;
+
+use super::{PaymentArgs, confirm, entry, fetch};
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::order::describe_receipt;
+use crate::cli::output::{self, Record, rupiah};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
+use crate::proto::admin::{CorrectEntryRequest, Correction};
+use crate::proto::v1::{Payment, PaymentOutcome, Position};
+
+#[derive(Debug, Args)]
+pub(crate) struct CorrectArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// Why the entry was wrong. It is stored permanently, so never give a person's name or number
+    #[arg(long)]
+    reason: String,
+    /// Undo the settlement of the payment's refund, not the payment
+    #[arg(long, conflicts_with = "entry")]
+    settlement: bool,
+    /// Position of the wrong entry, such as 812.0, as `payment get` shows it. With it, a repeated
+    /// command cannot undo the true payment
+    #[arg(long, value_name = "LOG_INDEX.OFFSET", value_parser = parse_entry)]
+    entry: Option<Position>,
+    /// Skip the confirmation prompt, for scripts; needs --entry
+    #[arg(long, requires = "entry")]
+    yes: bool,
+}
+
+fn parse_entry(text: &str) -> Result<Position, &'static str> {
+    let parts = text.trim().split_once('.').and_then(|(index, offset)| index.parse().ok().zip(offset.parse().ok()));
+    parts.map(|(log_index, offset)| Position { log_index, offset }).ok_or("must be a log index and an offset, such as 812.0")
+}
+
+pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failure> {
+    let ((gateway, payment_id), wrong) = match args.entry.filter(|_| args.yes) {
+        Some(wrong) => (args.payment.name(), wrong),
+        None => {
+            let payment = fetch(global, args.payment.name()).await?;
+            let (wrong, question) = choose_entry(&payment, &args)?;
+            confirm(&question, &format!("--entry {} --yes", entry(wrong)))?;
+            let name = payment.name.unwrap_or_default();
+            ((name.gateway, name.payment_id), wrong)
+        }
+    };
+    let again = format!("repeat the command with --entry {} --yes", entry(wrong));
+    let call = Call::write("correcting the entry", format!("stampede payment get {gateway}/{payment_id}"), again);
+    let message = CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
+    let response = global
+        .admins()
+        .call(&call, async |to| Client::new(to.channel()).correct_entry(to.request(message.clone())).await)
+        .await?;
+    let mut record = describe(response.correction.unwrap_or_default());
+    record.extend(describe_receipt(response.receipt));
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+/// Returns the entry to undo, and what undoing it does.
+fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, String), Failure> {
+    let settled = payment.refund.as_ref().and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
+    let settled_at = settled.and_then(|(_, settlement)| settlement.position);
+    let wrong = args.entry.or(if args.settlement { settled_at } else { payment.recorded });
+    let question = match settled {
+        Some((idr, settlement)) if wrong == settled_at => {
+            format!("The payout {} of {} is undone, and that refund is due again.", settlement.reference, rupiah(idr))
+        }
+        _ if wrong == payment.recorded => {
+            let stamps = if payment.outcome() == PaymentOutcome::Applied {
+                "its unused stamps become void"
+            } else {
+                "nothing is owed for it"
+            };
+            format!(
+                "The payment of {} for order {} leaves the ledger, and {stamps}.",
+                rupiah(payment.amount_idr),
+                payment.order_id
+            )
+        }
+        _ => {
+            return Err(Failure::new(
+                Code::NotFound,
+                "the payment has no such entry: nothing was changed",
+                "see `stampede payment get`",
+            ));
+        }
+    };
+    Ok((wrong.unwrap_or_default(), question))
+}
+
+pub(crate) fn describe(correction: Correction) -> Record {
+    let undone = if correction.outcome() == PaymentOutcome::Unspecified { "settlement" } else { "payment" };
+    let name = correction.payment.unwrap_or_default();
+    vec![
+        ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
+        ("order_id", json!(correction.order_id)),
+        ("undone", json!(undone)),
+        ("entry", json!(correction.entry.map(entry))),
+        ("amount_idr", json!(correction.amount_idr)),
+        ("reason", json!(correction.reason)),
+        ("stamps_voided", json!(correction.stamps_voided)),
+        ("loss_idr", json!(correction.loss_idr)),
+    ]
+}

@@ -1,0 +1,190 @@
+//! `payment get|list|reverse|correct`: recorded payments and what became of them.
+
+pub(super) mod correct;
+pub(super) mod reverse;
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+
+use super::list;
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output::{self, Format, Record};
+use crate::input;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use crate::proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
+use crate::reconciliation::sums::withdrawn_idr;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum PaymentCommand {
+    /// Show a payment, its order, and whether it issued stamps or why a refund is due
+    Get(PaymentArgs),
+    /// List payments and their outcomes by gateway and id as of one moment, optionally filtered
+    List(list::PaymentsArgs),
+    /// Record a refund or chargeback at the gateway that no notification has recorded
+    ///
+    /// The money first pays the payment's refund, if one is due. The rest voids unused stamps, or
+    /// is a loss if they are used. A reversal cannot be undone.
+    Reverse(reverse::ReverseArgs),
+    /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
+    ///
+    /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
+    /// that it issued are voided. After a corrected settlement the refund is due again.
+    Correct(correct::CorrectArgs),
+}
+
+/// Arguments that identify a payment.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct PaymentArgs {
+    /// Gateway and payment id, as two arguments or joined by a slash as in lists: midtrans/p-1
+    #[arg(value_names = ["GATEWAY", "PAYMENT_ID"], num_args = 1..=2, required = true)]
+    payment: Vec<String>,
+}
+
+impl PaymentArgs {
+    /// Returns the gateway and payment id. A missing part is left empty, for the node to reject.
+    pub(crate) fn name(&self) -> (String, String) {
+        let name = self.payment.join("/");
+        let (gateway, payment_id) = name.split_once('/').unwrap_or((&name, ""));
+        (input::trim(gateway).to_ascii_lowercase(), input::trim(payment_id).to_owned())
+    }
+}
+
+pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), Failure> {
+    match command {
+        PaymentCommand::Get(args) => get(global, &args).await,
+        PaymentCommand::List(args) => list::payments(global, args).await,
+        PaymentCommand::Reverse(args) => reverse::run(global, args).await,
+        PaymentCommand::Correct(args) => correct::run(global, args).await,
+    }
+}
+
+pub(super) async fn fetch(global: &Global, (gateway, payment_id): (String, String)) -> Result<Payment, Failure> {
+    let message = GetPaymentRequest { gateway, payment_id, ..GetPaymentRequest::default() };
+    let call = Call::read("reading the payment");
+    let got = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).get_payment(to.request(message.clone())).await)
+        .await?;
+    Ok(got.payment.unwrap_or_default())
+}
+
+/// Formats a position as `--entry` takes it.
+fn entry(position: Position) -> String {
+    format!("{}.{}", position.log_index, position.offset)
+}
+
+/// Asks at the terminal before a step that cannot be undone. `flags` skip the question.
+fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
+    let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
+        Some("yes") => return Ok(()),
+        Some(_) => "not confirmed: nothing was changed",
+        None => "this cannot be undone, and there is no terminal to confirm it on: nothing was changed",
+    };
+    Err(Failure::new(Code::RefusedForSafety, message, format!("skip the question with {flags}")))
+}
+
+async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
+    let payment = fetch(global, args.name()).await?;
+    let reversals = payment.reversals.iter().map(|reversal| {
+        json!(format!("{} {} of {}", reverse::kind_name(reversal), reversal.reference, output::rupiah(reversal.amount_idr)))
+    });
+    let more = [
+        ("aliases", json!(payment.aliases)),
+        ("reversals", reversals.collect()),
+        ("entry", json!(payment.recorded.map(entry))),
+    ];
+    let refund = payment.refund.clone();
+    let settled = refund.as_ref().and_then(|refund| refund.settled.clone());
+    let mut record = describe(global.output, payment);
+    record.extend([
+        ("due_at_ms", json!(refund.map(|refund| refund.due_at_ms))),
+        ("settled_at_ms", json!(settled.as_ref().map(|settled| settled.settled_at_ms))),
+        ("reference", json!(settled.as_ref().map(|settled| &settled.reference))),
+    ]);
+    record.extend(more);
+    record.push(("settlement_entry", json!(settled.and_then(|settled| settled.position).map(entry))));
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+pub(crate) const COLUMNS: [&str; 10] = [
+    "payment",
+    "order_id",
+    "amount_idr",
+    "recorded_at_ms",
+    "state",
+    "refund_idr",
+    "reason",
+    "fee_idr",
+    "reversed_idr",
+    "lost_idr",
+];
+
+/// Builds a payment's output record. `state` uses the values that `--state` accepts.
+pub(crate) fn describe(format: Format, payment: Payment) -> Record {
+    let reversed_idr = withdrawn_idr(&payment);
+    let name = payment.name.unwrap_or_default();
+    let refund = payment.refund.as_ref();
+    let state = match refund {
+        Some(refund) if refund.settled.is_none() => "refund_due",
+        _ if reversed_idr > 0 => "reversed",
+        Some(_) => "refunded",
+        None => "applied",
+    };
+    vec![
+        ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
+        ("order_id", json!(payment.order_id)),
+        ("amount_idr", json!(payment.amount_idr)),
+        ("recorded_at_ms", json!(payment.recorded_at_ms)),
+        ("state", json!(state)),
+        ("refund_idr", json!(refund.map(|refund| refund.amount_idr))),
+        ("reason", json!(refund.map(|refund| reason(format, refund.reason())))),
+        ("fee_idr", json!(payment.fee_idr)),
+        ("reversed_idr", json!(reversed_idr)),
+        ("lost_idr", json!(payment.lost_idr)),
+    ]
+}
+
+/// Formats a refund reason: a sentence in a table, otherwise the label value that the metrics use.
+pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
+    if format != Format::Table {
+        return super::order::short_name(reason.as_str_name(), "REFUND_REASON_");
+    }
+    json!(match reason {
+        RefundReason::Unspecified => "unknown reason: this program is older than the nodes",
+        RefundReason::OrderUnknown => "the order does not exist",
+        RefundReason::OrderCancelled => "the order was cancelled before the payment arrived",
+        RefundReason::OrderVoided => "the order was voided before the payment arrived",
+        RefundReason::AlreadyPaid => "the order was already paid",
+        RefundReason::WrongAmount => "the amount differs from the order's price",
+        RefundReason::NoStock => "the order was paid too late, and no stamps were left",
+        RefundReason::Void => "the buyer voided the order",
+        RefundReason::SellerFault => "the seller voided the order for its own fault",
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain;
+
+    #[test]
+    fn accepts_two_arguments_or_slash_form() {
+        let name = |words: &[&str]| PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name();
+        let expected = ("midtrans".to_owned(), "p-1".to_owned());
+        assert_eq!((name(&["midtrans", "p-1"]), name(&["Midtrans/p-1 "])), (expected.clone(), expected));
+        assert_eq!(name(&["midtrans"]), ("midtrans".to_owned(), String::new()));
+    }
+
+    #[test]
+    fn reason_is_metric_label_in_json_and_sentence_in_table() {
+        let on_the_wire = (1..).map_while(|number| RefundReason::try_from(number).ok());
+        let names: Vec<_> = on_the_wire.clone().map(|known| reason(Format::Json, known)).collect();
+        assert_eq!(names, domain::RefundReason::ALL.map(|reason| json!(reason.name())));
+        for known in on_the_wire {
+            assert!(reason(Format::Table, known).as_str().unwrap().contains(' '), "{known:?}");
+        }
+    }
+}

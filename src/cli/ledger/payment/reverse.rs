@@ -1,0 +1,94 @@
+//! `payment reverse`: records a refund or chargeback at the gateway by hand.
+
+use clap::{Args, ValueEnum};
+use serde_json::json;
+
+use super::{PaymentArgs, confirm, fetch};
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::order::describe_receipt;
+use crate::cli::output::{self, Record, rupiah};
+use crate::input::typed;
+use crate::operations::exit::Failure;
+use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
+use crate::proto::admin::reverse_payment_request::Amount;
+use crate::proto::admin::{PaymentReversed, ReversePaymentRequest};
+use crate::proto::v1::{Reversal, ReversalKind};
+
+#[derive(Debug, Args)]
+pub(crate) struct ReverseArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// How the money went back
+    #[arg(long, ignore_case = true)]
+    kind: Kind,
+    /// The gateway's id of the refund or dispute. With Xendit's own id, its notification has no
+    /// second effect
+    #[arg(long)]
+    reference: String,
+    /// Amount of this reversal, in whole rupiah; defaults to all that is left of the payment
+    #[arg(long, value_name = "RUPIAH", value_parser = typed::rupiah)]
+    amount_idr: Option<i64>,
+    /// Skip the confirmation prompt, for scripts
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Kind {
+    /// The seller or the gateway returned it
+    Refund,
+    /// The buyer's bank took it back
+    Chargeback,
+}
+
+pub(super) fn kind_name(reversal: &Reversal) -> &'static str {
+    if reversal.kind() == ReversalKind::Chargeback { "chargeback" } else { "refund" }
+}
+
+pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failure> {
+    let (gateway, payment_id) = args.payment.name();
+    if !args.yes {
+        let payment = fetch(global, args.payment.name()).await?;
+        let earlier: i64 = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
+        let [paid, earlier, now] =
+            [payment.amount_idr, earlier, args.amount_idr.unwrap_or((payment.amount_idr - earlier).max(0))].map(rupiah);
+        let order = payment.order_id;
+        confirm(
+            &format!(
+                "{now} of the {paid} paid for order {order} went back, after {earlier} before. Unused stamps become void."
+            ),
+            "--yes",
+        )?;
+    }
+    let call =
+        Call::write("reversing the payment", format!("stampede payment get {gateway}/{payment_id}"), "repeat the command");
+    let kind = match args.kind {
+        Kind::Refund => ReversalKind::Refund,
+        Kind::Chargeback => ReversalKind::Chargeback,
+    };
+    let (reference, amount) = (args.reference, args.amount_idr.map(Amount::AmountIdr));
+    let message = ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
+    let response = global
+        .admins()
+        .call(&call, async |to| Client::new(to.channel()).reverse_payment(to.request(message.clone())).await)
+        .await?;
+    let mut record = describe(response.reversed.unwrap_or_default());
+    record.extend(describe_receipt(response.receipt));
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+pub(crate) fn describe(reversed: PaymentReversed) -> Record {
+    let (name, reversal) = (reversed.payment.unwrap_or_default(), reversed.reversal.unwrap_or_default());
+    vec![
+        ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
+        ("order_id", json!(reversed.order_id)),
+        ("kind", json!(kind_name(&reversal))),
+        ("reference", json!(reversal.reference)),
+        ("amount_idr", json!(reversal.amount_idr)),
+        ("refund_part_idr", json!(reversal.refund_part_idr)),
+        ("stamps_voided", json!(reversal.stamps_voided)),
+        ("loss_idr", json!(reversal.loss_idr)),
+    ]
+}

@@ -1,0 +1,85 @@
+//! `reconcile --apply`: records the payments that only the gateway has.
+
+use std::io;
+
+use futures_util::{StreamExt as _, stream};
+
+use super::no_room;
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::order;
+use crate::cli::output::progress::Progress;
+use crate::cli::output::{counted, note};
+use crate::limits::ROWS_IN_FLIGHT;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::GetStatusRequest;
+use crate::proto::admin::admin_service_client::AdminServiceClient;
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use crate::proto::v1::{PaymentOutcome, RecordPaymentRequest};
+use crate::reconciliation::{self, Reconciliation};
+
+/// Returns whether the ledger recognises a payment by its other ids.
+pub(super) async fn links_ids(global: &Global) -> Result<bool, Failure> {
+    let call = Call::read("reading the feature level");
+    let status = global
+        .admins()
+        .call(&call, async |to| AdminServiceClient::new(to.channel()).get_status(to.request(GetStatusRequest {})).await)
+        .await?;
+    Ok(status.level >= 1)
+}
+
+async fn fee_of(global: &Global, request: &RecordPaymentRequest, fee_max_idr: i64) -> Result<i64, Failure> {
+    let Some(id) = request.order_id.parse().ok().filter(|_| fee_max_idr > 0) else { return Ok(0) };
+    match order::get(global, id, false).await {
+        Ok(found) => {
+            Ok(found.order.map_or(0, |order| reconciliation::fee_idr(request.amount_idr, order.amount_idr, fee_max_idr)))
+        }
+        Err(failure) if failure.code == Code::NotFound => Ok(0),
+        Err(failure) => Err(failure),
+    }
+}
+
+async fn record(global: &Global, mut request: RecordPaymentRequest, fee_max_idr: i64) -> Result<PaymentOutcome, Failure> {
+    request.fee_idr = fee_of(global, &request, fee_max_idr).await?;
+    let call = Call::write("recording a payment", "the command without --apply", "repeat the command");
+    let recorded = global
+        .servers()
+        .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await)
+        .await?;
+    Ok(recorded.outcome())
+}
+
+/// Records the `count` recordable payments, and goes on after one that the ledger refuses. Returns
+/// how many it has recorded.
+pub(super) async fn run(
+    global: &Global,
+    reconciliation: &Reconciliation,
+    count: u64,
+    fee_max_idr: i64,
+) -> Result<u64, Failure> {
+    let comparisons = reconciliation.comparisons().map_err(no_room)?;
+    let requests = comparisons.filter_map(|comparison| comparison.map(|comparison| comparison.request).transpose());
+    let attempt = async |request: io::Result<RecordPaymentRequest>| {
+        let request = request?;
+        Ok((request.order_id.clone(), record(global, request, fee_max_idr).await))
+    };
+    let mut results = stream::iter(requests).map(&attempt).buffered(ROWS_IN_FLIGHT);
+    let (progress, mut issued, mut due) = (Progress::of_entries("recording", count), 0, 0);
+    while let Some(result) = results.next().await {
+        match result.map_err(no_room)? {
+            (_, Ok(PaymentOutcome::Applied)) => issued += 1,
+            (_, Ok(_)) => due += 1,
+            (order, Err(failure)) if matches!(failure.code, Code::Failed | Code::Usage) => {
+                note!("order {order}: {}", failure.message)
+            }
+            (_, Err(failure)) => {
+                let next = format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next);
+                return Err(Failure { next, ..failure });
+            }
+        }
+        progress.advance(1);
+    }
+    progress.finish();
+    note!("recorded {}: {issued} issued stamps, and {due} left a refund due", counted(issued + due, "payment"));
+    Ok(issued + due)
+}

@@ -1,0 +1,184 @@
+//! `reconcile`: compares a gateway's statement with the ledger, and records the payments whose
+//! notification never arrived.
+
+mod apply;
+
+use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::json;
+
+use super::list::each_payment;
+use crate::cli::Global;
+use crate::cli::output::pages::{self, Page};
+use crate::cli::output::progress::Progress;
+use crate::cli::output::{self, Format, Record, counted, note, rupiah};
+use crate::cli::values::PeriodArgs;
+use crate::input::gateway::Source;
+use crate::input::typed;
+use crate::input::typed::dates::DateOrder;
+use crate::limits::PAGE_SIZE_MAX;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::ListPaymentsRequest;
+use crate::reconciliation::{Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict};
+
+const COLUMNS: [&str; 7] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem"];
+
+#[derive(Debug, Args)]
+#[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
+pub(crate) struct ReconcileArgs {
+    /// The statement, in CSV or xlsx
+    file: PathBuf,
+    /// midtrans or xendit
+    #[arg(long, value_parser = parse_source)]
+    gateway: Source,
+    /// Record the missing payments that cannot count twice, so that their buyers get stamps or a
+    /// refund
+    #[arg(long)]
+    apply: bool,
+    /// Do not ask before recording them
+    #[arg(long, requires = "apply")]
+    yes: bool,
+    /// Record an amount up to this far above the order's price as a fee that the buyer paid on top.
+    /// Otherwise such a payment becomes a refund due
+    #[arg(long, value_name = "RUPIAH", requires = "apply", value_parser = typed::rupiah)]
+    fee_max_idr: Option<i64>,
+    /// Print the sums instead of the differences
+    #[arg(long)]
+    summary: bool,
+    /// How to read a date such as 05/10/2026
+    #[arg(long, value_name = "ORDER", ignore_case = true)]
+    date_order: Option<DateOrder>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+fn parse_source(text: &str) -> Result<Source, &'static str> {
+    Source::ALL.into_iter().find(|source| source.name().eq_ignore_ascii_case(text.trim())).ok_or("must be midtrans or xendit")
+}
+
+fn no_room(error: io::Error) -> Failure {
+    Failure::new(Code::Failed, format!("cannot use a temporary file: {error}"), "set TMPDIR to a folder with free space")
+}
+
+pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Failure> {
+    if args.apply && !args.yes && !io::stdin().is_terminal() {
+        return Err(Failure::new(Code::RefusedForSafety, "there is no terminal at which to confirm --apply", "add --yes"));
+    }
+    let mut intake = read_statement(args)?;
+    let links_ids = args.gateway == Source::Xendit && apply::links_ids(global).await?;
+    let mut added = Ok(());
+    let add = |payment| {
+        if added.is_ok() {
+            added = intake.add(payment);
+        }
+    };
+    let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
+    let reconciliation = added.and_then(|()| intake.finish(links_ids)).map_err(no_room)?;
+    if let Some(refunds) = reconciliation.unplaced_refunds {
+        let (count, row) = (counted(refunds.count, "refund"), refunds.example_row);
+        note!("warning: no order is named by {count}, as in row {row}: check the dashboard");
+    }
+    let totals = compare(global.output, &reconciliation, !args.summary).await?;
+    print_totals(global.output, &totals, reconciliation.not_compared, args.summary);
+    let period = reconciliation.period();
+    let [from, until] = [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
+    note!("compared as of log index {log_index}, for the period from {from} to {until}");
+
+    let (recordable, mut open) = (totals.recordable, totals.differences());
+    let mut next = "docs/reconciliation.md says what to do for each";
+    if args.apply && recordable.payments > 0 {
+        let question =
+            format!("Record {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
+        if !args.yes && !output::agrees(&question) {
+            return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
+        }
+        open -= apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0)).await?;
+    } else if recordable.payments > 0 {
+        next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
+    }
+    if open == 0 {
+        Ok(())
+    } else {
+        Err(Failure::new(
+            Code::VerificationFailed,
+            format!("the statement and the ledger differ in {}", counted(open, "payment")),
+            next,
+        ))
+    }
+}
+
+fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
+    let refused = |why: String| {
+        let message = format!("{}: {why}", args.file.display());
+        Failure::new(Code::Usage, message, "nothing was changed; check --gateway and the file")
+    };
+    let bounds = args.period.bounds()?;
+    let notify = |remark: &str| note!("note: {remark}");
+    let statement = Statement::open(&args.file, args.gateway, args.period.zone, args.date_order, notify).map_err(refused)?;
+    let progress = Progress::of_bytes("reading the statement", args.file.metadata().map_or(0, |stat| stat.len()));
+    let intake = Intake::read(statement, bounds, |bytes| progress.advance(bytes));
+    progress.finish();
+    intake.map_err(|error| match error {
+        IntakeError::Statement(why) => refused(why),
+        IntakeError::UnknownPeriod => {
+            refused("it has no payment, so its period is unknown: pass --from and --until".to_owned())
+        }
+        IntakeError::TemporaryFile(error) => no_room(error),
+    })
+}
+
+/// Adds up the comparisons, and prints the differences meanwhile if `is_listed`.
+async fn compare(format: Format, reconciliation: &Reconciliation, is_listed: bool) -> Result<Totals, Failure> {
+    let mut totals = Totals::default();
+    let mut differences = reconciliation
+        .comparisons()
+        .map_err(no_room)?
+        .inspect(|comparison| comparison.iter().for_each(|comparison| totals.add(comparison)))
+        .filter(|comparison| !comparison.as_ref().is_ok_and(|comparison| comparison.verdict == Verdict::Matches));
+    if is_listed {
+        let page_size = PAGE_SIZE_MAX as usize;
+        let page = async |_| {
+            let records = differences.by_ref().take(page_size).map(|comparison| comparison.map(describe));
+            let records: Vec<Record> = records.collect::<Result<_, _>>().map_err(no_room)?;
+            Ok(Page { next_page_token: if records.len() < page_size { "" } else { "more" }.to_owned(), records })
+        };
+        pages::print(format, &COLUMNS, None, page).await?;
+    }
+    // The totals also cover what is left if the reader has closed the pipe.
+    differences.try_for_each(|comparison| comparison.map(drop)).map_err(no_room)?;
+    drop(differences);
+    Ok(totals)
+}
+
+/// Prints the totals as the result if `is_summary`, and otherwise as messages.
+fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: bool) {
+    let compared = Verdict::ALL.map(|verdict| (verdict.name(), totals.with_verdict(verdict)));
+    let sums = compared.into_iter().chain([("not_compared", not_compared)]);
+    if is_summary {
+        let columns = ["result", "payments", "gateway_idr", "ledger_idr"];
+        let row = |(result, sum): (&str, Sum)| {
+            let values = [json!(result), json!(sum.payments), json!(sum.gateway_idr), json!(sum.ledger_idr)];
+            columns.into_iter().zip(values).collect()
+        };
+        return output::print_records(format, &columns, sums.map(row).collect());
+    }
+    for (result, sum) in sums {
+        let (at_gateway, in_ledger) = (rupiah(sum.gateway_idr), rupiah(sum.ledger_idr));
+        note!("{result}: {}, {at_gateway} at the gateway, {in_ledger} in the ledger", counted(sum.payments, "payment"));
+    }
+}
+
+fn describe(comparison: Comparison) -> Record {
+    let values = [
+        json!(comparison.verdict.name()),
+        json!(comparison.order_id),
+        json!(comparison.row),
+        json!(comparison.gateway_idr),
+        json!(comparison.payment),
+        json!(comparison.ledger_idr),
+        json!(comparison.problem.map(|problem| problem.to_string())),
+    ];
+    COLUMNS.into_iter().zip(values).collect()
+}

@@ -1,0 +1,64 @@
+//! `report`: the money received on each day through each gateway, and what became of it.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use serde_json::json;
+
+use super::list::each_payment;
+use crate::cli::Global;
+use crate::cli::output::{self, Record, counted, note, rupiah};
+use crate::cli::values::PeriodArgs;
+use crate::input::typed;
+use crate::operations::exit::Failure;
+use crate::proto::admin::ListPaymentsRequest;
+use crate::proto::v1::Payment;
+use crate::reconciliation::sums::Sums;
+
+const COLUMNS: [&str; 10] = [
+    "day",
+    "gateway",
+    "payments",
+    "received_idr",
+    "kept_idr",
+    "refund_due_idr",
+    "refunded_idr",
+    "reversed_idr",
+    "fees_idr",
+    "lost_idr",
+];
+
+#[derive(Debug, Args)]
+pub(crate) struct ReportArgs {
+    /// Only payments through this gateway
+    #[arg(long, value_parser = typed::gateway)]
+    gateway: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+fn describe(day: String, gateway: &str, sums: &Sums) -> Record {
+    let amounts = [sums.received, sums.kept(), sums.refund_due, sums.refunded, sums.reversed, sums.fees, sums.lost];
+    let values = [json!(day), json!(gateway), json!(sums.payments)].into_iter().chain(amounts.map(|idr| json!(idr)));
+    COLUMNS.into_iter().zip(values).collect()
+}
+
+pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure> {
+    let ([recorded_from_ms, recorded_until_ms], gateway) = (args.period.bounds()?, args.gateway.unwrap_or_default());
+    let filter = ListPaymentsRequest { gateway, recorded_from_ms, recorded_until_ms, ..ListPaymentsRequest::default() };
+    let (mut rows, mut total) = (BTreeMap::<_, Sums>::new(), Sums::default());
+    let add = |mut payment: Payment| {
+        let gateway = payment.name.take().unwrap_or_default().gateway;
+        rows.entry((args.period.zone.day_of(payment.recorded_at_ms), gateway)).or_default().add(&payment);
+        total.add(&payment);
+    };
+    let log_index = each_payment(global, filter, add).await?;
+    let records = rows.iter().map(|((day, gateway), sums)| describe(day.to_string(), gateway, sums)).collect();
+    output::print_records(global.output, &COLUMNS, records);
+    let [received, due, refunded, reversed] = [total.received, total.refund_due, total.refunded, total.reversed].map(rupiah);
+    note!(
+        "{} as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
+        counted(total.payments, "payment")
+    );
+    Ok(())
+}

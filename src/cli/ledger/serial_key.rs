@@ -1,0 +1,82 @@
+//! `serial-key status|rotate`: the ledger's serial keys. Both use only check values, never a key.
+
+use clap::Subcommand;
+use serde_json::json;
+
+use super::order::describe_receipt;
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output::{self, Record, note};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest};
+use crate::transport::wire::validate;
+
+const COLUMNS: [&str; 5] = ["key_check", "state", "series", "held_by", "missing_on"];
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SerialKeyCommand {
+    /// List the serial keys, with their series and the nodes that hold them
+    Status,
+    /// Open new series with another key from now on; this cannot be undone
+    ///
+    /// First add the key's file to serials.more_key_files on every node, and restart the nodes one
+    /// at a time. Existing series keep their keys. If the command is interrupted, run it again.
+    Rotate {
+        /// Check value of the new key, from `serial-key status`; never the key itself
+        key_check: String,
+    },
+}
+
+pub(crate) async fn run(global: &Global, command: SerialKeyCommand) -> Result<(), Failure> {
+    match command {
+        SerialKeyCommand::Status => status(global).await,
+        SerialKeyCommand::Rotate { key_check } => rotate(global, &key_check).await,
+    }
+}
+
+async fn status(global: &Global) -> Result<(), Failure> {
+    let (servers, call, message) = (global.admins(), Call::read("reading the serial keys"), GetSerialKeysRequest {});
+    let status = servers.call(&call, async |to| Client::new(to.channel()).get_serial_keys(to.request(message)).await).await?;
+    output::print_records(global.output, &COLUMNS, rows(&status));
+    for member in status.members.iter().filter(|member| !member.problem.is_empty()) {
+        note!("warning: the serial keys of node {} are not known: {}", member.node_id, member.problem);
+    }
+    Ok(())
+}
+
+/// Lists the ledger's keys, oldest first, and then those that only members hold.
+fn rows(GetSerialKeysResponse { keys, members, .. }: &GetSerialKeysResponse) -> Vec<Record> {
+    let row = |check: &String, state: &str, series: &[String]| -> Record {
+        let known = members.iter().filter(|member| member.problem.is_empty());
+        let (held, missing): (Vec<_>, Vec<_>) = known.partition(|member| member.key_checks.contains(check));
+        let ids = |members: Vec<&MemberSerialKeys>| members.iter().map(|member| member.node_id).collect();
+        COLUMNS.into_iter().zip([json!(check), json!(state), json!(series), ids(held), ids(missing)]).collect()
+    };
+    let state = |number| if number == keys.len() { "current" } else { "replaced" };
+    let used = (1..).zip(keys).map(|(number, key)| row(&key.key_check, state(number), &key.series_codes));
+    let mut unused: Vec<_> = members.iter().flat_map(|member| &member.key_checks).collect();
+    unused.retain(|check| keys.iter().all(|key| key.key_check != **check));
+    unused.sort_unstable();
+    unused.dedup();
+    used.chain(unused.into_iter().map(|check| row(check, "unused", &[]))).collect()
+}
+
+async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
+    // The argument may be the key itself, so it is neither sent nor repeated.
+    let key_check = validate::key_check(typed.trim()).map(hex::encode).map_err(|_| {
+        let next = "pass the key_check that `stampede serial-key status` shows, not the key or its file";
+        Failure::new(Code::Usage, "a check value has 16 hexadecimal digits", next)
+    })?;
+    let again = format!("stampede serial-key rotate {key_check}");
+    let (servers, call) = (global.admins(), Call::write("rotating the serial key", "stampede serial-key status", again));
+    let message = RotateSerialKeyRequest { key_check };
+    let rotated =
+        servers.call(&call, async |to| Client::new(to.channel()).rotate_serial_key(to.request(message.clone())).await).await?;
+    let rotation = rotated.rotation.unwrap_or_default();
+    let mut record = vec![("from_key_check", json!(rotation.from_key_check)), ("to_key_check", json!(rotation.to_key_check))];
+    record.extend(describe_receipt(rotated.receipt));
+    output::print_record(global.output, record);
+    note!("new series use this key; keep every earlier key on all nodes, and a copy of each away from them");
+    Ok(())
+}

@@ -1,0 +1,166 @@
+//! `series open|list`: series of serial numbers.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use super::order::describe_receipt;
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::output;
+use crate::cli::values;
+use crate::domain::FeatureLevel;
+use crate::input;
+use crate::input::typed;
+use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::member_service_client::MemberServiceClient;
+use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SeriesCommand {
+    /// Open a series of serial numbers to sell stamps from; repeating the command changes nothing
+    Open(OpenArgs),
+    /// List all series with their issued, voided, skipped, reserved and free stamps
+    List,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct OpenArgs {
+    /// Series code: three characters of 0-9 and A-Z, without I, L, O and U
+    #[arg(value_parser = parse_new_code)]
+    code: String,
+    /// Number of stamps
+    #[arg(long, value_parser = typed::count::<u64>)]
+    capacity: u64,
+    /// First serial number
+    #[arg(long, default_value_t = 0, value_parser = typed::count::<u64>)]
+    first_number: u64,
+    /// Price of one stamp, in whole rupiah
+    #[arg(long, value_name = "RUPIAH", default_value_t = STATUTORY_FACE_VALUE_IDR, value_parser = typed::rupiah)]
+    face_value: i64,
+    /// Time that an order has to be paid before it expires
+    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = values::duration)]
+    payment_window: Duration,
+    /// First number to issue. A restored cluster requires it: give a number above all that the lost
+    /// history issued under this code, or the first number if the code is new
+    #[arg(long, value_name = "NUMBER", value_parser = typed::count::<u64>)]
+    floor: Option<u64>,
+    /// Do not ask before opening a series with an unusual face value or a very short payment window
+    #[arg(long)]
+    yes: bool,
+}
+
+const STATUTORY_FACE_VALUE_IDR: i64 = 10_000;
+
+/// Does not read O as 0: a code is permanent, so the node's refusal is better than a guess.
+fn parse_new_code(text: &str) -> Result<String, &'static str> {
+    Ok(input::unquote(text).to_ascii_uppercase())
+}
+
+/// Asks at a terminal, because a series can be neither changed nor closed.
+fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
+    let is_usual = args.face_value == STATUTORY_FACE_VALUE_IDR && args.payment_window >= PAYMENT_WINDOW_USUAL_MIN;
+    let question = format!(
+        "A stamp of series {} would cost {}, and have to be paid within {}. This cannot be changed. Open it?",
+        args.code,
+        output::rupiah(args.face_value),
+        output::duration(u64::try_from(args.payment_window.as_millis()).unwrap_or(u64::MAX))
+    );
+    if is_usual || args.yes || !output::is_interactive() || output::agrees(&question) {
+        return Ok(());
+    }
+    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check --face-value and --payment-window"))
+}
+
+pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
+    match command {
+        SeriesCommand::Open(args) => open(global, args).await,
+        SeriesCommand::List => list(global).await,
+    }
+}
+
+async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
+    confirm_unusual_terms(&args)?;
+    let again = format!(
+        "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window {}{}",
+        args.code,
+        args.capacity,
+        args.first_number,
+        args.face_value,
+        humantime::format_duration(args.payment_window).to_string().replace(' ', ""),
+        args.floor.map(|floor| format!(" --floor {floor}")).unwrap_or_default()
+    );
+    let call = Call::write("opening the series", "stampede series list", again);
+    let message = OpenSeriesRequest {
+        series_code: args.code.clone(),
+        first_number: args.first_number,
+        capacity: args.capacity,
+        face_value_idr: args.face_value,
+        payment_window_ms: i64::try_from(args.payment_window.as_millis()).unwrap_or(i64::MAX),
+        floor: args.floor,
+    };
+    if args.floor.is_some() {
+        // An older node would ignore the floor, and issue the numbers below it.
+        require_floors(global).await?;
+    }
+    let opened = global
+        .admins()
+        .call(&call, async |to| Client::new(to.channel()).open_series(to.request(message.clone())).await)
+        .await?;
+    let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
+    record.extend(describe_receipt(opened.receipt));
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+async fn require_floors(global: &Global) -> Result<(), Failure> {
+    let call = Call::read("reading the feature level");
+    let admins = global.admins();
+    let request = GetUpgradeStatusRequest {};
+    let status =
+        admins.call(&call, async |to| MemberServiceClient::new(to.channel()).get_upgrade_status(to.request(request)).await);
+    let level = FeatureLevel(status.await?.level);
+    level.require(FeatureLevel::ONE).map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
+}
+
+async fn list(global: &Global) -> Result<(), Failure> {
+    let call = Call::read("listing the series");
+    let listed = global
+        .admins()
+        .call(&call, async |to| Client::new(to.channel()).list_series(to.request(ListSeriesRequest {})).await)
+        .await?;
+    let rows = listed.series.into_iter().map(|series| {
+        let skipped: u64 = series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
+        let taken = [series.issued, series.voided, skipped, series.reserved].into_iter().fold(0, u64::saturating_add);
+        let free = series.capacity.saturating_sub(taken);
+        vec![
+            ("series", json!(series.series_code)),
+            ("first_number", json!(series.first_number)),
+            ("capacity", json!(series.capacity)),
+            ("issued", json!(series.issued)),
+            ("voided", json!(series.voided)),
+            ("reserved", json!(series.reserved)),
+            ("free", json!(free)),
+            ("face_value_idr", json!(series.face_value_idr)),
+            ("payment_window_ms", json!(series.payment_window_ms)),
+            ("skipped", json!(skipped)),
+        ]
+    });
+    let columns = [
+        "series",
+        "first_number",
+        "capacity",
+        "issued",
+        "voided",
+        "reserved",
+        "free",
+        "face_value_idr",
+        "payment_window_ms",
+        "skipped",
+    ];
+    output::print_records(global.output, &columns, rows.collect());
+    Ok(())
+}

@@ -1,0 +1,242 @@
+//! `order void`: a void is irreversible, so the command shows what is lost and asks for
+//! confirmation.
+
+use std::fmt;
+
+use clap::Args;
+use serde_json::json;
+use uuid::Uuid;
+
+use super::order::{self, describe_receipt};
+use super::{payment, settings};
+use crate::cli::Global;
+use crate::cli::connection::{self, Call};
+use crate::cli::output::{self, Record, date, rupiah};
+use crate::domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::Policy;
+use crate::proto::admin::payment_service_client::PaymentServiceClient;
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use crate::proto::v1::{Order, OrderState, Payment, VoidOrderRequest};
+use crate::reconciliation::sums::withdrawn_idr;
+use crate::transport::errors;
+
+#[derive(Debug, Args)]
+pub(crate) struct VoidArgs {
+    /// Order id, as printed by `order place`
+    order_id: Uuid,
+    /// Void for the seller's own fault: at any time, and with a refund of the whole payment
+    #[arg(long)]
+    seller_fault: bool,
+    /// Show what would be lost, without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// Skip the confirmation prompt, for scripts
+    #[arg(long, conflicts_with = "dry_run")]
+    yes: bool,
+}
+
+pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Failure> {
+    let order_id = args.order_id;
+    let again = format!("stampede order void {order_id} --yes{}", if args.seller_fault { " --seller-fault" } else { "" });
+    let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);
+    let got = order::get(global, order_id, false).await?;
+    let (order, now) = (got.order.unwrap_or_default(), got.mark.unwrap_or_default().ledger_time_ms);
+    // An order that is already void has nothing more to lose: the ledger replays its response.
+    if order.state() != OrderState::Voided {
+        let policy = if args.seller_fault { None } else { Some(terms_of(&settings::get(global).await?)?) };
+        let paid = match order.paid_by.clone().filter(|_| order.stamped == 0) {
+            Some(name) => payment::fetch(global, (name.gateway, name.payment_id)).await?,
+            None => Payment::default(),
+        };
+        let loss = VoidPreview::of(&order, &paid, policy.as_ref(), now).map_err(|refusal| {
+            let refused = errors::Failure::refused(refusal, None).status();
+            connection::refusal(&call, &refused)
+        })?;
+        output::note_lines(&loss.to_string());
+        if args.dry_run {
+            return Ok(loss.record());
+        }
+        if !args.yes {
+            require_yes(output::prompt("type yes to void the order:").as_deref())?;
+        }
+    } else if args.dry_run {
+        return Ok(vec![("order_id", json!(order.order_id)), ("outcome", json!("was voided before"))]);
+    }
+    let message = VoidOrderRequest { order_id: order_id.to_string() };
+    let voided = if args.seller_fault {
+        let send = async |to: connection::Attempt| {
+            PaymentServiceClient::new(to.channel()).void_for_seller_fault(to.request(message.clone())).await
+        };
+        global.admins().call(&call, send).await?
+    } else {
+        global.servers().call(&call, async |to| Client::new(to.channel()).void_order(to.request(message.clone())).await).await?
+    };
+    let mut record =
+        vec![("order_id", json!(order_id.to_string())), ("state", json!("voided")), ("refund_idr", json!(voided.refund_idr))];
+    record.extend(describe_receipt(voided.receipt));
+    Ok(record)
+}
+
+/// Checks the reply to the prompt, which is `None` if there is no terminal.
+fn require_yes(answer: Option<&str>) -> Result<(), Failure> {
+    let message = match answer {
+        Some("yes") => return Ok(()),
+        Some(_) => "not confirmed: nothing was changed",
+        None => "a void cannot be undone, and there is no terminal to confirm it on: nothing was changed",
+    };
+    Err(Failure::new(Code::RefusedForSafety, message, "preview the void with --dry-run, or skip the prompt with --yes"))
+}
+
+fn terms_of(policy: &Policy) -> Result<PolicyTerms, Failure> {
+    // Version 0, the default, is not valid in `PolicyTerms`. Only its terms matter here.
+    PolicyTerms::new(policy.version.max(1), policy.void_refund_percent, policy.void_window_ms).map_err(|error| {
+        let message = format!("this program does not support the current policy: {error}");
+        Failure::new(Code::Failed, message, "use the same version of `stampede` as the nodes")
+    })
+}
+
+/// Consequences of a void.
+#[derive(Debug, PartialEq, Eq)]
+struct VoidPreview {
+    order_id: String,
+    /// The payment, its amount, and the part that is refunded.
+    paid_by: String,
+    paid_idr: i64,
+    refund_idr: i64,
+    /// What the gateway has already returned.
+    reversed_idr: i64,
+    percent: u32,
+    series: String,
+    first_number: u64,
+    stamps: u32,
+    /// End of the void window, in Unix milliseconds. The seller has none.
+    until_ms: Option<u64>,
+}
+
+impl VoidPreview {
+    /// `policy` is `None` for the seller's fault.
+    ///
+    /// # Errors
+    /// Returns the refusal that the ledger would give at `now_ms`.
+    fn of(order: &Order, paid: &Payment, policy: Option<&PolicyTerms>, now_ms: i64) -> Result<Self, Refusal> {
+        let (Some(serials), OrderState::Issued) = (&order.serials, order.state()) else {
+            return Err(Refusal::OrderNotIssued);
+        };
+        if order.stamped > 0 {
+            return Err(Refusal::OrderStamped);
+        }
+        let time = |ms: i64| LedgerTime(u64::try_from(ms).unwrap_or(0));
+        let issued_at = time(order.issued_at_ms);
+        if policy.is_some_and(|policy| !policy.allows_void(issued_at, time(now_ms))) {
+            return Err(Refusal::VoidWindowClosed);
+        }
+        let price = Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0));
+        let (paid_idr, reversed_idr) = (order.amount_idr + paid.fee_idr, withdrawn_idr(paid));
+        let share = policy.map_or(paid_idr, |policy| i64::try_from(policy.refund_of(price).as_idr()).unwrap_or(i64::MAX));
+        let paid_by = order.paid_by.clone().unwrap_or_default();
+        Ok(Self {
+            order_id: order.order_id.clone(),
+            paid_by: format!("{}/{}", paid_by.gateway, paid_by.payment_id),
+            paid_idr,
+            refund_idr: (share - reversed_idr).max(0),
+            reversed_idr,
+            percent: policy.map_or(100, |policy| policy.void_refund_percent().get()),
+            series: serials.series_code.clone(),
+            first_number: serials.first_number,
+            stamps: serials.quantity,
+            until_ms: policy.map(|policy| issued_at.0.saturating_add(policy.void_window_ms())),
+        })
+    }
+
+    fn kept_idr(&self) -> i64 {
+        self.paid_idr - self.refund_idr - self.reversed_idr
+    }
+
+    fn record(&self) -> Record {
+        vec![
+            ("order_id", json!(self.order_id)),
+            ("outcome", json!("nothing was changed")),
+            ("paid_idr", json!(self.paid_idr)),
+            ("refund_idr", json!(self.refund_idr)),
+            ("kept_idr", json!(self.kept_idr())),
+            ("series", json!(self.series)),
+            ("first_number", json!(self.first_number)),
+            ("stamps", json!(self.stamps)),
+            ("voidable_until_at_ms", json!(self.until_ms)),
+        ]
+    }
+}
+
+impl fmt::Display for VoidPreview {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (paid, back, kept) = (rupiah(self.paid_idr), rupiah(self.refund_idr), rupiah(self.kept_idr()));
+        let last = (self.first_number + u64::from(self.stamps)).saturating_sub(1);
+        writeln!(f, "voiding order {}, paid with {paid} ({}):", self.order_id, self.paid_by)?;
+        writeln!(f, "  refunded:         {back} ({} %)", self.percent)?;
+        if self.reversed_idr > 0 {
+            writeln!(f, "  returned before:  {} by the gateway", rupiah(self.reversed_idr))?;
+        }
+        writeln!(f, "  not refunded:     {kept}")?;
+        writeln!(f, "  permanently void: numbers {} to {last} of series {}", self.first_number, self.series)?;
+        write!(f, "  voidable until:   {}", self.until_ms.and_then(date).as_deref().unwrap_or("any time"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::v1::{PaymentName, SerialRange};
+
+    const HOUR_MS: i64 = 3_600_000;
+    const ISSUED_AT_MS: i64 = 1_725_260_400_000;
+
+    fn issued() -> Order {
+        let (gateway, payment_id) = ("midtrans".to_owned(), "p-1".to_owned());
+        Order {
+            order_id: "an-order".to_owned(),
+            amount_idr: 10_001,
+            state: OrderState::Issued.into(),
+            issued_at_ms: ISSUED_AT_MS,
+            serials: Some(SerialRange { series_code: "CPN".to_owned(), first_number: 7, quantity: 3, codes: Vec::new() }),
+            paid_by: Some(PaymentName { gateway, payment_id }),
+            ..Order::default()
+        }
+    }
+
+    fn policy() -> PolicyTerms {
+        terms_of(&Policy { void_refund_percent: 75, void_window_ms: HOUR_MS, ..Policy::default() }).unwrap()
+    }
+
+    #[test]
+    fn preview_shows_refund_loss_and_serials() {
+        let told =
+            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
+        for expected in [
+            "paid with Rp10 001 (midtrans/p-1)",
+            "Rp7 501 (75 %)",
+            " Rp2 500\n",
+            "7 to 9 of series CPN",
+            "2024-09-02T08:00:00Z",
+        ] {
+            assert!(told.contains(expected), "{expected}: {told}");
+        }
+    }
+
+    #[test]
+    fn predicts_the_ledgers_refusals() {
+        let of = |order: Order, at| VoidPreview::of(&order, &Payment::default(), Some(&policy()), at).unwrap_err();
+        let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
+        assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
+        assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
+        assert_eq!(of(issued(), ISSUED_AT_MS + HOUR_MS + 1), Refusal::VoidWindowClosed);
+    }
+
+    #[test]
+    fn only_yes_confirms() {
+        assert!(require_yes(Some("yes")).is_ok());
+        for other in [None, Some(""), Some("y"), Some("no")] {
+            assert_eq!(require_yes(other).unwrap_err().code, Code::RefusedForSafety, "{other:?}");
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Command-line interface of `stampede`, the top layer: it parses arguments, calls, and prints.
+//!
+//! Data goes to standard output and messages to standard error. Exit codes are stable, and every
+//! error suggests a next step. What a command computes belongs in `operations` or `reconciliation`,
+//! where the console and other callers can use it too.
+
+// `output::note!` escapes text from outside, which `eprintln!` would pass to the terminal.
+#![warn(clippy::print_stderr)]
+
+mod audit;
+mod backup;
+mod check;
+mod cluster;
+mod configuration;
+mod connection;
+mod demo;
+mod diagnostics;
+mod generate;
+mod global;
+mod ledger;
+mod node;
+mod output;
+mod repair;
+mod security;
+mod values;
+mod version;
+
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+
+use self::cluster::{drain, member, status, upgrade};
+use self::configuration::ConfigArgs;
+use self::diagnostics::{bundle, log_level, top};
+use self::global::Global;
+use self::ledger::{events, order, payment, reconcile, refund, report, serial_key, series, settings, stamp, webhook};
+use self::security::{cert, context, key};
+use crate::operations::exit::{Code, Failure};
+
+/// Summary for `--help` and the manual page. `docs/reference/cli.md` has the details.
+const EXIT_CODES: &str = "\
+Exit codes:
+   0  success
+   1  failed, or refused by the ledger
+   2  usage error
+   3  unreachable: nothing was sent
+   4  denied: the credentials are missing or invalid, or the role does not allow it
+   5  refused for safety
+   6  outcome unknown: safe to retry
+   7  not found
+   8  timed out
+   9  invalid configuration
+  10  unhealthy
+  11  degraded: the cluster works, but has lost a voter or cannot tolerate a failure
+  12  verification failed
+
+Exit codes of `stampede node`:
+  20  disk I/O failed
+  21  data on disk is corrupt
+  22  the data directory is locked, or belongs to another node, cluster or format
+  23  consensus stopped
+  24  removed from the cluster";
+
+#[derive(Debug, Parser)]
+#[command(name = "stampede", version = version::LINE, about = "Sell and issue serial-numbered electronic stamps")]
+#[command(propagate_version = true, after_long_help = EXIT_CODES)]
+struct Cli {
+    #[command(flatten)]
+    global: Global,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run one node until SIGTERM or SIGINT
+    Node(node::NodeArgs),
+    /// Run a temporary three-node cluster on this machine until Ctrl-C
+    Demo(demo::DemoArgs),
+    /// Form a cluster from the configured members; run it once, against one node
+    Init(cluster::InitArgs),
+    /// Show each node's view of itself and the cluster
+    Status(status::StatusArgs),
+    /// Check that the cluster works and can tolerate a failure; the exit code gives the verdict
+    Health(status::HealthArgs),
+    /// Show live statistics for all nodes, full screen on a terminal and as lines otherwise
+    Top(top::TopArgs),
+    /// Show the leader, or transfer leadership
+    #[command(subcommand)]
+    Leader(cluster::LeaderCommand),
+    /// Prepare a node to be stopped: divert new calls, transfer leadership and finish calls in
+    /// flight
+    Drain(drain::NodeArg),
+    /// Return a drained node to service; a restart does the same
+    Undrain(drain::NodeArg),
+    /// List, add, promote, remove, replace and move members
+    #[command(subcommand)]
+    Member(member::MemberCommand),
+    /// Show and raise the feature level, which ends a rolling upgrade
+    #[command(subcommand)]
+    Upgrade(upgrade::UpgradeCommand),
+    /// Place, pay, show, list, cancel and void orders
+    #[command(subcommand)]
+    Order(order::OrderCommand),
+    /// Show and list payments and their outcomes
+    #[command(subcommand)]
+    Payment(payment::PaymentCommand),
+    /// Put stamps on documents, look them up and verify them
+    #[command(subcommand)]
+    Stamp(stamp::StampCommand),
+    /// Open and list series of serial numbers
+    #[command(subcommand)]
+    Series(series::SeriesCommand),
+    /// Show the serial keys, and rotate the key of new series
+    #[command(subcommand)]
+    SerialKey(serial_key::SerialKeyCommand),
+    /// List the refunds due, and record that they were paid out
+    #[command(subcommand)]
+    Refund(refund::RefundCommand),
+    /// Compare a gateway's statement with the ledger, and record the payments that it lacks
+    ///
+    /// Lists what differs, and exits with 12 if anything does. It changes nothing without --apply.
+    Reconcile(reconcile::ReconcileArgs),
+    /// Sum the payments by day and gateway: received, kept, due back and refunded
+    Report(report::ReportArgs),
+    /// Follow the ledger's events, one JSON object per line, until Ctrl-C
+    Events(events::EventsArgs),
+    /// Export and verify the history of every command and its outcome
+    #[command(subcommand)]
+    Audit(audit::AuditCommand),
+    /// Create, list, verify, prune and restore backups, in a folder or in S3
+    #[command(subcommand)]
+    Backup(backup::BackupCommand),
+    /// Make a new cluster from the stopped survivors of a lost majority
+    #[command(subcommand)]
+    Recover(backup::recover::RecoverCommand),
+    /// Check the consistency of a running cluster
+    #[command(subcommand)]
+    Check(check::CheckCommand),
+    /// Replay payment gateway notifications that were saved during an outage
+    #[command(subcommand)]
+    Webhook(webhook::WebhookCommand),
+    /// Show or change the cluster-wide void policy
+    #[command(subcommand)]
+    Settings(settings::SettingsCommand),
+    /// Create and inspect TLS certificates
+    #[command(subcommand)]
+    Cert(cert::CertCommand),
+    /// Create, list and revoke API keys, and revoke client certificates
+    #[command(subcommand)]
+    Key(key::KeyCommand),
+    /// Keep a cluster's addresses and credentials under a name
+    #[command(subcommand)]
+    Context(context::ContextCommand),
+    /// Validate and print a node's configuration
+    #[command(subcommand)]
+    Config(configuration::ConfigCommand),
+    /// Show or change the log level of running nodes
+    #[command(subcommand)]
+    LogLevel(log_level::LogLevelCommand),
+    /// Collect diagnostics
+    #[command(subcommand)]
+    Debug(bundle::DebugCommand),
+    /// Repair the data directory of a stopped node
+    #[command(subcommand)]
+    Repair(repair::RepairCommand),
+    /// Generate shell completions, manual pages, alert rules, dashboards and deployment files
+    #[command(subcommand)]
+    Generate(generate::GenerateCommand),
+    /// Print the version, revision and features of this binary
+    Version,
+}
+
+impl Command {
+    /// A damaged file of contexts must not stop a node, or a command that calls none.
+    const fn uses_context(&self) -> bool {
+        use Command::{Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Version};
+        !matches!(self, Node(_) | Demo(_) | Recover(_) | Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
+    }
+}
+
+/// Parses the command line, runs the command and returns its exit code.
+#[must_use]
+pub fn run() -> ExitCode {
+    // clap reports usage errors itself, and exits with 2.
+    let cli = Cli::parse();
+    // A ledger keeps hundreds of files open, and the usual soft limit is 1,024. If this fails, the
+    // limit stays as it is.
+    let _ = rlimit::increase_nofile_limit(u64::MAX);
+    match dispatch(cli).and_then(|()| output::check_written()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            let code = failure.code.number();
+            output::note_failure(failure);
+            ExitCode::from(code)
+        }
+    }
+}
+
+fn dispatch(cli: Cli) -> Result<(), Failure> {
+    let global = if cli.command.uses_context() { cli.global.in_context()? } else { cli.global };
+    match cli.command {
+        Command::Node(args) => node::run(&args),
+        Command::Demo(args) => block_on(demo::run(&args)),
+        Command::Init(args) => block_on(cluster::init(&global, args)),
+        Command::Status(args) => block_on(status::status(&global, &args)),
+        Command::Health(args) => block_on(status::health(&global, &args)),
+        Command::Top(args) => block_on(top::run(&global, &args)),
+        Command::Leader(command) => block_on(cluster::leader(&global, command)),
+        Command::Drain(args) => block_on(drain::drain(&global, args.node)),
+        Command::Undrain(args) => block_on(drain::undrain(&global, args.node)),
+        Command::Member(command) => block_on(member::run(&global, command)),
+        Command::Upgrade(command) => block_on(upgrade::run(&global, command)),
+        Command::Order(command) => block_on(order::run(&global, command)),
+        Command::Payment(command) => block_on(payment::run(&global, command)),
+        Command::Stamp(command) => block_on(stamp::run(&global, command)),
+        Command::Series(command) => block_on(series::run(&global, command)),
+        Command::SerialKey(command) => block_on(serial_key::run(&global, command)),
+        Command::Refund(command) => block_on(refund::run(&global, command)),
+        Command::Reconcile(args) => block_on(reconcile::run(&global, &args)),
+        Command::Report(args) => block_on(report::run(&global, args)),
+        Command::Events(args) => block_on(events::run(&global, args)),
+        Command::Audit(command) => block_on(audit::run(&global, command)),
+        Command::Backup(command) => block_on(backup::run(&global, command)),
+        Command::Recover(command) => block_on(backup::recover::run(&global, command)),
+        Command::Check(command) => block_on(check::run(&global, &command)),
+        Command::Webhook(command) => block_on(webhook::run(&global, command)),
+        Command::Settings(command) => block_on(settings::run(&global, command)),
+        Command::Cert(command) => cert::run(global.output, &command),
+        Command::Key(command) => block_on(key::run(&global, command)),
+        Command::Context(command) => context::run(&global, command),
+        Command::Config(command) => configuration::run(&command),
+        Command::LogLevel(command) => block_on(log_level::run(&global, &command)),
+        Command::Debug(command) => block_on(bundle::run(&global, &command)),
+        Command::Repair(command) => repair::run(global.output, &command),
+        Command::Generate(command) => generate::run(&command),
+        Command::Version => {
+            version::print(global.output);
+            Ok(())
+        }
+    }
+}
+
+/// Runs a command on a single-threaded runtime, which is enough for a client.
+fn block_on(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits"))?;
+    runtime.block_on(command)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::*;
+
+    #[test]
+    fn clap_definition_is_consistent() {
+        Cli::command().debug_assert();
+    }
+
+    /// clap's own parser of numbers says "invalid digit found in string", which names no remedy.
+    #[test]
+    fn every_amount_count_and_duration_is_read_as_typed() {
+        // Ids and versions are labels rather than quantities.
+        const LABELS: [&str; 8] = ["node", "node_id", "old", "to", "id", "version", "level", "port_base"];
+        let mut commands = vec![Cli::command()];
+        while let Some(command) = commands.pop() {
+            commands.extend(command.get_subcommands().cloned());
+            let with_value = command.get_arguments().filter(|argument| argument.get_action().takes_values());
+            for argument in with_value.filter(|argument| !LABELS.contains(&argument.get_id().as_str())) {
+                let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
+                let error = |text| clap::Command::new("c").arg(&alone).try_get_matches_from(["c", text]).err();
+                let name = format!("{} {}", command.get_name(), argument.get_id());
+                assert!(error("x").is_none_or(|error| !error.to_string().contains("invalid digit")), "{name}");
+                let typed = match argument.get_value_names().unwrap_or_default().first().map(clap::builder::Str::as_str) {
+                    Some("RUPIAH") => "Rp20.000,-",
+                    Some("COUNT" | "NUMBER" | "QUANTITY" | "CAPACITY" | "FIRST_NUMBER") => "1.000",
+                    Some("DURATION" | "EVERY" | "WAIT" | "VALID_FOR") => "1,5 detik",
+                    Some("TIME") => "2 Sep 2024 14.00 WIB",
+                    _ => continue,
+                };
+                assert!(error(typed).is_none(), "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn help_lists_every_exit_code() {
+        for code in Code::ALL {
+            let is_told = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
+            assert!(is_told, "{code:?}");
+        }
+    }
+}

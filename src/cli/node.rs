@@ -1,0 +1,66 @@
+//! `node`: loads the configuration, then runs a node until it is asked to stop.
+
+use std::num::NonZero;
+
+use tokio::runtime::Runtime;
+
+use super::configuration::{self, ConfigArgs};
+use crate::input;
+use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
+use crate::operations::config::LoadedConfig;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::node::stop::StopRequests;
+use crate::operations::{node, telemetry};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct NodeArgs {
+    #[command(flatten)]
+    config: ConfigArgs,
+    /// Join a cluster with this token from `stampede member add`; ignored once the node has joined
+    #[arg(long, value_name = "TOKEN", env = "STAMPEDE_JOIN", hide_env_values = true)]
+    join: Option<String>,
+    /// Stop when standard input closes, so that the node exits if its parent process dies
+    #[arg(long)]
+    exit_with_stdin: bool,
+}
+
+pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
+    let ended = configuration::load(&args.config).and_then(|loaded| run_node(args, &loaded));
+    if let Err(failure) = &ended {
+        telemetry::write(format!("{failure}\n").as_bytes());
+    }
+    telemetry::flush();
+    // Returning would print the failure directly, which blocks if standard error is not read. An
+    // ordinary exit would destroy RocksDB's static objects under a running flush, which crashes.
+    signal_hook::low_level::exit(ended.map_or_else(|failure| failure.code.number().into(), |()| 0))
+}
+
+fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
+    let log = telemetry::start(&loaded.config.log);
+    telemetry::queue_panics();
+    let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits");
+    // Consensus, peer and admin traffic get their own runtime. A surge of clients fills every queue
+    // of the client runtime, and heartbeats delayed there would make the leader step down. Half the
+    // cores are enough for one Raft group: on two cores, a second thread costs more in wake-ups
+    // than it contributes.
+    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+    let consensus = runtime((cores / 2).max(1), "consensus").map_err(cannot)?;
+    let asked = usize::try_from(loaded.config.node.worker_threads).unwrap_or(0);
+    let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
+    let ended = consensus.block_on(async {
+        let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
+        let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
+        node::run(loaded, &log, join, requests, clients.handle()).await
+    });
+    if let Err(Failure { code, message, next }) = &ended {
+        tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");
+    }
+    // A stuck blocking call must not keep the process alive. All acknowledged writes are on disk.
+    clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
+    consensus.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
+    ended
+}
+
+fn runtime(worker_threads: usize, name: &str) -> std::io::Result<Runtime> {
+    tokio::runtime::Builder::new_multi_thread().worker_threads(worker_threads).thread_name(name).enable_all().build()
+}

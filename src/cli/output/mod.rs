@@ -1,0 +1,268 @@
+//! Output formatting: tables for people, JSON and YAML for programs, CSV for spreadsheets. Data
+//! goes to standard output, and messages to standard error.
+//!
+//! A key that ends in `_at_ms` is a timestamp: Unix milliseconds in JSON and YAML, a date in a
+//! table. A table shows any other `_ms` as a duration with units.
+//!
+//! Values and messages may quote a webhook, a file or a server, so their control characters are
+//! escaped. Only CSV and YAML, which have their own quoting, keep them.
+
+pub(super) mod pages;
+pub(super) mod progress;
+mod spreadsheet;
+mod words;
+
+use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, SystemTime};
+
+use comfy_table::{Table, presets};
+use serde_json::{Map, Value};
+
+pub(super) use self::spreadsheet::csv;
+pub(super) use self::words::{duration, rupiah};
+pub(super) use crate::operations::exit::counted;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::telemetry::{escape, escape_lines};
+
+/// Formats one line of a message, and prints it on standard error.
+macro_rules! note {
+    ($($format:tt)*) => {
+        $crate::cli::output::note_line(&format!($($format)*))
+    };
+}
+pub(super) use note;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Format {
+    Table,
+    Json,
+    Yaml,
+    Csv,
+}
+
+/// Named values in display order.
+pub(super) type Record = Vec<(&'static str, Value)>;
+
+/// Prints one record, as a line for each value or as one object.
+pub(super) fn print_record(format: Format, record: Record) {
+    if format == Format::Csv {
+        return print(&csv(Some(&[]), &[record]));
+    }
+    if format != Format::Table {
+        return print_value(format, &object(record));
+    }
+    let width = record.iter().map(|(name, _)| header(name).len()).max().unwrap_or(0);
+    for (name, value) in record {
+        print_line(&format!("{:width$}  {}", header(name), cell(name, &value)));
+    }
+}
+
+/// Prints a table or an array of objects. A table has its header even if there are no rows.
+pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Record>) {
+    match format {
+        Format::Table => print_line(&table(columns, &records)),
+        Format::Csv => print(&csv(Some(columns), &records)),
+        Format::Json | Format::Yaml => print_value(format, &array(records)),
+    }
+}
+
+/// Like [`print_records`], for one of many refreshes. On a terminal it replaces the previous one.
+/// JSON gets a line for each refresh, YAML a document, and CSV further rows.
+///
+/// # Errors
+/// Fails if standard output is closed or cannot be written.
+pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
+    static HAS_REFRESHED: AtomicBool = AtomicBool::new(false);
+    let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
+    let text = match format {
+        Format::Table => format!("{clear}{}\n", table(columns, &records)),
+        Format::Json => format!("{}\n", escape(&array(records).to_string())),
+        Format::Csv => csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records),
+        Format::Yaml => format!("---\n{}", yaml(&array(records))),
+    };
+    write(&text)
+}
+
+fn table(columns: &[&str], records: &[Record]) -> String {
+    let mut table = rows(records);
+    table.set_header(columns.iter().map(|name| header(name)).collect::<Vec<_>>());
+    table.trim_fmt()
+}
+
+/// Builds a table without a header.
+pub(super) fn rows(records: &[Record]) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING);
+    for record in records {
+        table.add_row(record.iter().map(|(name, value)| cell(name, value)).collect::<Vec<_>>());
+    }
+    table
+}
+
+pub(super) fn array(records: Vec<Record>) -> Value {
+    Value::Array(records.into_iter().map(object).collect())
+}
+
+fn object(record: Record) -> Value {
+    Value::Object(record.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>())
+}
+
+/// Suffix of keys whose value is a timestamp.
+const TIMESTAMP_SUFFIX: &str = "_at_ms";
+
+pub(super) fn header(name: &str) -> &str {
+    name.strip_suffix("_ms").unwrap_or(name)
+}
+
+fn cell(name: &str, value: &Value) -> String {
+    match value.as_u64() {
+        Some(ms) if name.ends_with("_ms") && !name.ends_with(TIMESTAMP_SUFFIX) => duration(ms),
+        _ => escape(&text(name, value)).into_owned(),
+    }
+}
+
+/// Formats a value as tables and CSV have it in common.
+fn text(name: &str, value: &Value) -> String {
+    match value {
+        Value::Null => "-".to_owned(),
+        Value::Number(ms) if name.ends_with(TIMESTAMP_SUFFIX) => ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string()),
+        Value::String(text) => text.clone(),
+        Value::Array(values) => values.iter().map(|value| text(name, value)).collect::<Vec<_>>().join(" "),
+        other => other.to_string(),
+    }
+}
+
+/// Formats a time as RFC 3339 in UTC, to the second. Returns `None` after the year 9999.
+pub(super) fn date(unix_ms: u64) -> Option<String> {
+    const YEAR_10000_MS: u64 = 253_402_300_800_000;
+    let time = SystemTime::UNIX_EPOCH + Duration::from_millis(unix_ms);
+    (unix_ms < YEAR_10000_MS).then(|| humantime::format_rfc3339_seconds(time).to_string())
+}
+
+fn print_value(format: Format, value: &Value) {
+    match format {
+        Format::Yaml => print(&yaml(value)),
+        Format::Table | Format::Json | Format::Csv => print_line(&escape_lines(&format!("{value:#}"))),
+    }
+}
+
+pub(super) fn yaml(value: &Value) -> String {
+    yaml_serde::to_string(value).expect("every JSON value is representable in YAML")
+}
+
+pub(super) fn print_line(line: &str) {
+    print(&format!("{line}\n"));
+}
+
+/// Prints text. A closed pipe (`| head`) is not an error: the reader has all that it wanted.
+pub(super) fn print(text: &str) {
+    let _ = write(text);
+}
+
+/// # Errors
+/// Fails if standard output is closed or cannot be written.
+pub(super) fn write_line(line: &str) -> io::Result<()> {
+    write(&format!("{line}\n"))
+}
+
+/// # Errors
+/// Fails if standard output is closed or cannot be written.
+pub(super) fn write(text: &str) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).inspect_err(|error| {
+        if error.kind() != io::ErrorKind::BrokenPipe {
+            WRITE_ERROR.get_or_init(|| error.to_string());
+        }
+    })
+}
+
+/// First error on standard output other than a closed pipe, such as a full disk.
+static WRITE_ERROR: OnceLock<String> = OnceLock::new();
+
+/// # Errors
+/// Fails if some earlier output could not be written.
+pub(super) fn check_written() -> Result<(), Failure> {
+    let Some(error) = WRITE_ERROR.get() else { return Ok(()) };
+    let message = format!("cannot write to standard output: {error}");
+    Err(Failure::new(Code::Failed, message, "send the output to a disk with free space; the command itself took effect"))
+}
+
+/// Prints one line on standard error.
+pub(super) fn note_line(line: &str) {
+    note_lines(&escape(line));
+}
+
+/// Prints a message whose line breaks are this program's own on standard error.
+#[expect(clippy::print_stderr, reason = "the text is escaped")]
+pub(super) fn note_lines(lines: &str) {
+    eprintln!("{}", escape_lines(lines));
+}
+
+pub(super) fn note_failure(Failure { code, message, next }: Failure) {
+    // An invalid configuration has a line for each problem.
+    let message = if code == Code::Configuration { message } else { escape(&message).into_owned() };
+    let text = Failure::new(code, message, escape(&next)).to_string();
+    // The write may fail if the log volume is full. A supervisor still gets the exit code.
+    let _unwritten = writeln!(io::stderr(), "{}", escape_lines(&text));
+}
+
+/// Whether a person is there to answer. A script that was started at a terminal may hide a question.
+pub(super) fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a question that a person answers with yes or no. Without a terminal, the answer is no.
+pub(super) fn agrees(question: &str) -> bool {
+    prompt(&format!("{question} [y/N]")).is_some_and(|reply| ["y", "yes"].contains(&reply.to_ascii_lowercase().as_str()))
+}
+
+/// Prompts on the terminal and returns the reply, or `None` if there is no terminal.
+pub(super) fn prompt(question: &str) -> Option<String> {
+    io::stdin().is_terminal().then(|| {
+        note_line(question);
+        let mut line = String::new();
+        // A read error counts as an empty reply.
+        let _ = io::stdin().lock().read_line(&mut line);
+        line.trim().to_owned()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn yaml_matches_json() {
+        let told = json!([{ "node": 1, "leader": null, "version": "0.10", "codes": ["A1", "null"], "is_new": true }]);
+        let yaml = yaml_serde::to_string(&told).unwrap();
+        assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), told, "{yaml}");
+        assert!(yaml.contains("version: '0.10'"), "text that looks like a number stays text: {yaml}");
+    }
+
+    #[test]
+    fn table_shows_control_characters_as_text() {
+        let record = vec![("message", json!("a\x1b[2J\nb")), ("ids", json!(["\u{202e}c", "d\r"]))];
+        let shown = table(&["message", "ids"], &[record]);
+        assert_eq!(shown.lines().skip(1).map(str::trim).collect::<Vec<_>>(), [r"a\u001b[2J\nb  \u202ec d\r"]);
+    }
+
+    #[test]
+    fn table_shows_timestamps_as_dates_and_durations_with_units() {
+        assert_eq!(
+            (header("due_at_ms"), cell("due_at_ms", &json!(1_725_260_400_999_u64))),
+            ("due_at", "2024-09-02T07:00:00Z".to_owned())
+        );
+        assert_eq!(cell("voided_at_ms", &json!(null)), "-");
+        assert_eq!(
+            (header("payment_window_ms"), cell("payment_window_ms", &json!(60_000))),
+            ("payment_window", "1m".to_owned())
+        );
+        let (last, behind) = (253_402_300_799_999_u64, 253_402_300_800_000_u64);
+        assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");
+        assert_eq!(cell("expires_at_ms", &json!(behind)), behind.to_string(), "too large for a date");
+    }
+}

@@ -1,0 +1,196 @@
+//! `cert create-ca|create-node|create-client|inspect`: certificates without any other tool.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use super::{parse_host, parse_name, parse_role};
+use crate::cli::output::{self, Format, Record, note};
+use crate::cli::values;
+use crate::clock;
+use crate::domain::{Caller, Credential, Role};
+use crate::limits::CERTIFICATE_LIFETIME_MAX;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::tls_dir::authority::Authority;
+use crate::operations::tls_dir::files::exists;
+use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
+use crate::transport::security::{Certificate, Holder, trusts};
+
+/// Names in every node's certificate, for probes and commands on its own machine.
+const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+const COLUMNS: [&str; 5] = ["file", "identity", "hosts", "issuer", "expires_at_ms"];
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum CertCommand {
+    /// Create a cluster's certificate authority: ca.crt and ca.key
+    ///
+    /// ca.key can issue any role, so keep it off the nodes.
+    CreateCa {
+        /// Name of the cluster in all its certificates
+        #[arg(value_parser = parse_name)]
+        cluster: String,
+        /// Folder to create it in
+        #[arg(long, value_name = "DIR", default_value = "certs")]
+        dir: PathBuf,
+        /// Time until it expires
+        #[arg(long, value_name = "DURATION", default_value = "10years", value_parser = parse_lifetime)]
+        valid_for: Duration,
+    },
+    /// Create a folder for each node, named after its host, to use as its security.tls_dir
+    CreateNode {
+        /// DNS name or IP address at which clients reach a node
+        #[arg(required = true, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
+        hosts: Vec<String>,
+        /// Further names of each of these nodes, such as a load balancer's
+        #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
+        also: Vec<String>,
+        #[command(flatten)]
+        issue: IssueArgs,
+    },
+    /// Create the folder ROLE-NAME for a client, to use as its --tls-dir
+    CreateClient {
+        /// portal, gateway, verifier, clerk, auditor, operator or admin
+        #[arg(value_parser = parse_role)]
+        role: Role,
+        /// Its name in the audit trail
+        #[arg(value_parser = parse_name)]
+        name: String,
+        #[command(flatten)]
+        issue: IssueArgs,
+    },
+    /// Show the certificates in PEM files or folders, and check that a folder's files fit together
+    Inspect {
+        /// A file, or a folder with ca.crt or tls.crt
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct IssueArgs {
+    /// Folder of the CA, in which the new folders are created
+    #[arg(long, value_name = "DIR", default_value = "certs")]
+    dir: PathBuf,
+    /// Time until it expires; it ends with the CA at the latest
+    #[arg(long, value_name = "DURATION", default_value = "1year", value_parser = parse_lifetime)]
+    valid_for: Duration,
+    /// Renew: replace the files of an existing folder
+    #[arg(long)]
+    overwrite: bool,
+}
+
+fn parse_lifetime(text: &str) -> Result<Duration, String> {
+    let within = |lifetime: &Duration| (Duration::from_secs(1)..=CERTIFICATE_LIFETIME_MAX).contains(lifetime);
+    Some(values::duration(text)?).filter(within).ok_or_else(|| "must be 1 second to 100 years".to_owned())
+}
+
+pub(crate) fn run(format: Format, command: &CertCommand) -> Result<(), Failure> {
+    let files = match command {
+        CertCommand::CreateCa { cluster, dir, valid_for } => vec![Authority::create(dir, cluster, *valid_for)?],
+        CertCommand::CreateNode { hosts, also, issue } => {
+            let names = |host: &String| [host].into_iter().chain(also).cloned().chain(LOOPBACK.map(str::to_owned)).collect();
+            issue.write(Holder::Node, hosts.iter().map(|host| (host.replace('*', "any"), names(host))).collect())?
+        }
+        CertCommand::CreateClient { role, name, issue } => {
+            let caller = Caller::new(*role, name, Credential::Certificate).expect("the name was parsed");
+            issue.write(Holder::Client(caller), vec![(format!("{}-{name}", role.name()), Vec::new())])?
+        }
+        CertCommand::Inspect { paths } => return inspect(format, paths),
+    };
+    print(format, &files)
+}
+
+impl IssueArgs {
+    /// Takes the name and the hosts of each folder, and returns the paths of the certificates.
+    fn write(&self, holder: Holder, folders: Vec<(String, Vec<String>)>) -> Result<Vec<PathBuf>, Failure> {
+        let authority = Authority::open(&self.dir)?;
+        let files: Vec<_> = folders.iter().map(|(name, _)| self.dir.join(name).join(CERTIFICATE)).collect();
+        if let Some(existing) = files.iter().find(|file| file.exists() && !self.overwrite) {
+            return Err(exists(existing, "add --overwrite to renew it"));
+        }
+        for (name, mut hosts) in folders {
+            hosts.sort();
+            hosts.dedup();
+            if let Some(copy) = authority.issue(&self.dir.join(name), holder, &hosts, self.valid_for)? {
+                note!(
+                    "the previous certificate stays valid; to end that, run: stampede key revoke --certificate {}",
+                    copy.display()
+                );
+            }
+        }
+        Ok(files)
+    }
+}
+
+fn refused(problem: String) -> Failure {
+    Failure::new(Code::VerificationFailed, problem, "docs/operate/security.md says what each file must contain")
+}
+
+fn print(format: Format, files: &[PathBuf]) -> Result<(), Failure> {
+    let mut records = Vec::new();
+    for file in files {
+        for der in tls_dir::certificates(file).map_err(refused)? {
+            records.push(describe(file, &Certificate::parse(&der).map_err(refused)?));
+        }
+    }
+    output::print_records(format, &COLUMNS, records);
+    Ok(())
+}
+
+fn describe(file: &Path, certificate: &Certificate) -> Record {
+    // The names are untrusted text.
+    let shown = |text: &String| text.escape_debug().to_string();
+    let names = if certificate.uris.is_empty() { std::slice::from_ref(&certificate.subject) } else { &certificate.uris[..] };
+    let identity = names.iter().map(shown).collect::<Vec<_>>().join(" ");
+    vec![
+        ("file", json!(file.display().to_string())),
+        ("identity", json!(if certificate.is_ca { format!("CA {identity}") } else { identity })),
+        ("hosts", certificate.hosts.iter().map(shown).collect()),
+        ("issuer", json!(shown(&certificate.issuer))),
+        ("expires_at_ms", json!(certificate.not_after.saturating_mul(1_000))),
+    ]
+}
+
+fn inspect(format: Format, paths: &[PathBuf]) -> Result<(), Failure> {
+    let files_of = |path: &PathBuf| {
+        let present: Vec<_> =
+            [CERTIFICATE, AUTHORITIES].map(|name| path.join(name)).into_iter().filter(|file| file.exists()).collect();
+        if present.is_empty() && path.is_dir() {
+            vec![path.join(CERTIFICATE)]
+        } else if present.is_empty() {
+            vec![path.clone()]
+        } else {
+            present
+        }
+    };
+    let files: Vec<_> = paths.iter().flat_map(files_of).collect();
+    print(format, &files)?;
+    paths.iter().filter(|path| path.join(CERTIFICATE).exists()).try_for_each(|folder| check_folder(folder)).map_err(refused)?;
+    files.iter().try_for_each(|file| check_expiry(file)).map_err(refused)
+}
+
+fn check_folder(folder: &Path) -> Result<(), String> {
+    let identity = tls_dir::key_pair(folder)?.certificate()?.identity;
+    match identity.map(|identity| identity.holder) {
+        Some(Holder::Node) => tls_dir::of_node(folder).map(drop),
+        Some(Holder::Client(_)) => {
+            let [chain, authorities] = [CERTIFICATE, AUTHORITIES].map(|name| tls_dir::certificates(&folder.join(name)));
+            trusts(&authorities?, &chain?).map_err(|problem| tls_dir::within(folder, &problem))
+        }
+        None => {
+            note!("warning: {}", tls_dir::within(folder, "tls.crt names no node or role: it only suits gateways.tls_dir"));
+            Ok(())
+        }
+    }
+}
+
+fn check_expiry(file: &Path) -> Result<(), String> {
+    for der in tls_dir::certificates(file)? {
+        if Certificate::parse(&der)?.not_after < clock::unix_ms() / 1_000 {
+            return Err(format!("{} contains a certificate that has expired", file.display()));
+        }
+    }
+    Ok(())
+}

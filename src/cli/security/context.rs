@@ -1,0 +1,197 @@
+//! `context set|use|list|delete`: a cluster's addresses and credentials under a name.
+//!
+//! The file holds only paths, and no secret.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{parse_host, parse_name};
+use crate::cli::connection::addresses::{ADMIN, SERVER, WEBHOOK};
+use crate::cli::connection::credentials::Credentials;
+use crate::cli::{Global, output};
+use crate::input;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::tls_dir::files::{PRIVATE, write_file};
+
+const FILE_VARIABLE: &str = "STAMPEDE_CONTEXTS_FILE";
+/// The name that selects no context.
+const NONE: &str = "none";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ContextCommand {
+    /// Save --server, --admin, --tls-dir and --api-key-file under a name; the first becomes current
+    ///
+    /// An existing context keeps the values that are not given. An empty path removes one.
+    Set {
+        /// Name of the context
+        #[arg(value_parser = parse_name)]
+        name: String,
+        /// The nodes, if they use the default ports; this outranks --server and --admin
+        #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
+        hosts: Vec<String>,
+        /// Webhook addresses of the nodes, for `webhook replay`
+        #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
+        webhook: Vec<String>,
+    },
+    /// Make a context the current one
+    Use {
+        /// Name of the context, or `none`
+        #[arg(value_parser = parse_name)]
+        name: String,
+    },
+    /// List the contexts
+    List,
+    /// Forget a context; its certificate and key stay on disk
+    Delete {
+        /// Name of the context
+        #[arg(value_parser = parse_name)]
+        name: String,
+    },
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Context {
+    pub(crate) server: Vec<String>,
+    pub(crate) admin: Vec<String>,
+    pub(crate) webhook: Vec<String>,
+    pub(crate) tls_dir: Option<PathBuf>,
+    pub(crate) api_key_file: Option<PathBuf>,
+}
+
+impl Context {
+    pub(crate) fn overridden_by(self, flags: &Global) -> Result<Self, Failure> {
+        let or = |given: Vec<String>, saved| if given.is_empty() { saved } else { given };
+        let path =
+            |given: &Option<String>| given.as_deref().map(input::unquote).filter(|path| !path.is_empty()).map(PathBuf::from);
+        let (tls_dir, api_key_file) = (path(&flags.tls_dir), path(&flags.api_key_file));
+        // A key outranks a certificate, so the context's key would hide a certificate that is
+        // given.
+        let saved_key = self.api_key_file.filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));
+        Ok(Self {
+            server: or(SERVER.resolve(&flags.server)?, self.server),
+            admin: or(ADMIN.resolve(&flags.admin)?, self.admin),
+            webhook: self.webhook,
+            tls_dir: tls_dir.or(self.tls_dir),
+            api_key_file: api_key_file.or(saved_key),
+        })
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Contexts {
+    current: Option<String>,
+    contexts: BTreeMap<String, Context>,
+}
+
+fn file() -> Option<PathBuf> {
+    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
+    variable(FILE_VARIABLE).or_else(|| Some(folder?.join("stampede/contexts.toml")))
+}
+
+impl Contexts {
+    fn read() -> Result<Self, Failure> {
+        // A service's user may not be allowed into the home folder that it inherits.
+        let is_named = std::env::var_os(FILE_VARIABLE).is_some_and(|value| !value.is_empty());
+        let Some(file) = file().filter(|file| is_named || file.exists()) else { return Ok(Self::default()) };
+        let unusable = |cause: &dyn std::fmt::Display| {
+            let message = format!("cannot read the contexts in {}: {cause}", file.display());
+            Failure::new(Code::Configuration, message, "correct or remove that file, or pass --context none")
+        };
+        match input::read_file(&file) {
+            Ok(text) => toml::from_str(&text).map_err(|error| unusable(&error.message())),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
+            Err(error) => Err(unusable(&error)),
+        }
+    }
+
+    fn write(&self) -> Result<(), Failure> {
+        let no_home = || Failure::new(Code::Configuration, "there is no home folder", "set STAMPEDE_CONTEXTS_FILE");
+        let text = toml::to_string(self).map_err(|error| Failure::new(Code::Usage, error.to_string(), "use paths in UTF-8"))?;
+        write_file(&file().ok_or_else(no_home)?, &text, PRIVATE, true)
+    }
+
+    fn get(&self, name: &str) -> Result<Context, Failure> {
+        let unknown = || Failure::new(Code::NotFound, format!("there is no context {name:?}"), "see `stampede context list`");
+        self.contexts.get(name).cloned().ok_or_else(unknown)
+    }
+
+    fn print(&self, global: &Global) {
+        let describe = |(name, context): (&String, &Context)| {
+            let shown = |path: &Option<PathBuf>| json!(path.as_ref().map(|path| path.display().to_string()));
+            vec![
+                ("name", json!(name)),
+                ("current", json!(self.current.as_ref() == Some(name))),
+                ("server", json!(context.server)),
+                ("admin", json!(context.admin)),
+                ("tls_dir", shown(&context.tls_dir)),
+                ("api_key_file", shown(&context.api_key_file)),
+            ]
+        };
+        let columns = ["name", "current", "server", "admin", "tls_dir", "api_key_file"];
+        output::print_records(global.output, &columns, self.contexts.iter().map(describe).collect());
+    }
+}
+
+/// Returns the context with this name, or else the current one. Without either it is empty.
+pub(crate) fn selected(name: Option<&str>) -> Result<Context, Failure> {
+    let name = name.map(|name| input::unquote(name).to_ascii_lowercase()).filter(|name| !name.is_empty());
+    if name.as_deref() == Some(NONE) {
+        return Ok(Context::default());
+    }
+    let all = Contexts::read()?;
+    name.or(all.current.clone()).map_or(Ok(Context::default()), |name| all.get(&name))
+}
+
+pub(crate) fn run(global: &Global, command: ContextCommand) -> Result<(), Failure> {
+    let mut all = Contexts::read()?;
+    match command {
+        ContextCommand::List => {
+            all.print(global);
+            return Ok(());
+        }
+        ContextCommand::Set { name, .. } if name == NONE => {
+            return Err(Failure::new(Code::Usage, "`none` stands for no context", "choose another name"));
+        }
+        ContextCommand::Set { name, hosts, webhook } => {
+            let context = updated(all.get(&name).unwrap_or_default(), global, &hosts, &webhook)?;
+            if all.contexts.is_empty() {
+                all.current = Some(name.clone());
+            }
+            all.contexts.insert(name, context);
+        }
+        ContextCommand::Use { name } if name == NONE => all.current = None,
+        ContextCommand::Use { name } => all.current = Some(all.get(&name).map(|_| name)?),
+        ContextCommand::Delete { name } => {
+            all.get(&name)?;
+            all.contexts.remove(&name);
+            all.current.take_if(|current| *current == name);
+        }
+    }
+    all.write()?;
+    all.print(global);
+    Ok(())
+}
+
+fn updated(context: Context, flags: &Global, hosts: &[String], webhook: &[String]) -> Result<Context, Failure> {
+    let mut context = context.overridden_by(flags)?;
+    if !hosts.is_empty() {
+        [context.server, context.admin, context.webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+    }
+    if !webhook.is_empty() {
+        context.webhook = WEBHOOK.resolve(webhook)?;
+    }
+    for (path, flag) in [(&mut context.tls_dir, &flags.tls_dir), (&mut context.api_key_file, &flags.api_key_file)] {
+        let kept = path.take().filter(|_| flag.as_deref() != Some(""));
+        *path = kept.map(|kept| std::path::absolute(&kept).unwrap_or(kept));
+    }
+    Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref()).dialer()?;
+    Ok(context)
+}

@@ -1,0 +1,69 @@
+//! Minimal parser for a node's metrics page, covering what `top` needs.
+
+/// Samples of one metrics page.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct MetricsPage {
+    /// Name, unparsed labels and value of each series.
+    series: Vec<(String, String, f64)>,
+}
+
+impl MetricsPage {
+    /// Parses a page. Lines without a value are skipped, because the node may run another version.
+    pub(crate) fn parse(text: &str) -> Self {
+        let series = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
+            let (series, value) = line.rsplit_once(' ')?;
+            let (name, labels) = series.split_once('{').unwrap_or((series, ""));
+            Some((name.to_owned(), labels.trim_end_matches('}').to_owned(), value.parse().ok()?))
+        });
+        Self { series: series.collect() }
+    }
+
+    /// Sums all series of this name, or returns `None` if there is none.
+    pub(crate) fn sum(&self, name: &str) -> Option<f64> {
+        self.series.iter().filter(|(of, _, _)| of == name).map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
+    }
+
+    /// Returns a histogram's buckets by upper bound, summed over the series that have all of
+    /// `labels`.
+    pub(crate) fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
+        let name = format!("{name}_bucket");
+        let mut buckets: Vec<(f64, f64)> = Vec::new();
+        for (_, of, count) in self.series.iter().filter(|(of, _, _)| *of == name) {
+            let bound = of.rsplit_once("le=\"").and_then(|(_, rest)| rest.trim_end_matches('"').parse().ok());
+            let Some(bound) = bound.filter(|_| labels.iter().all(|label| of.contains(label))) else { continue };
+            match buckets.iter_mut().find(|(known, _)| *known == bound) {
+                Some((_, sum)) => *sum += count,
+                None => buckets.push((bound, *count)),
+            }
+        }
+        buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
+        buckets
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PAGE: &str = "\
+# TYPE stampede_orders gauge
+stampede_orders{state=\"issued\"} 7
+stampede_orders{state=\"expired\"} 2
+stampede_raft_term 3
+took_seconds_bucket{grpc_service=\"a\",le=\"0.1\"} 1
+took_seconds_bucket{grpc_service=\"a\",le=\"+Inf\"} 2
+took_seconds_bucket{grpc_service=\"b\",le=\"0.1\"} 10
+took_seconds_bucket{grpc_service=\"b\",le=\"+Inf\"} 10
+no value
+# EOF
+";
+
+    #[test]
+    fn sums_series_and_buckets() {
+        let page = MetricsPage::parse(PAGE);
+        assert_eq!((page.sum("stampede_orders"), page.sum("stampede_raft_term")), (Some(9.0), Some(3.0)));
+        assert_eq!(page.sum("stampede_order"), None);
+        assert_eq!(page.buckets("took_seconds", &[]), [(0.1, 11.0), (f64::INFINITY, 12.0)]);
+        assert_eq!(page.buckets("took_seconds", &["grpc_service=\"a\""]), [(0.1, 1.0), (f64::INFINITY, 2.0)]);
+    }
+}

@@ -1,0 +1,171 @@
+//! File of saved notifications, in the shapes in which people save JSON.
+//!
+//! It holds tokens and personal data, so no error quotes it.
+
+use bytes::Bytes;
+use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
+use hyper::http::uri::PathAndQuery;
+use serde_json::{Deserializer, Value};
+
+use crate::input;
+use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_NOTIFICATION_BYTES_MAX};
+
+/// Headers that describe the original connection rather than the notification.
+const CONNECTION_HEADERS: [HeaderName; 5] =
+    [header::HOST, header::CONNECTION, header::CONTENT_LENGTH, header::TRANSFER_ENCODING, header::EXPECT];
+
+/// Validated notification, ready to be sent to any node.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Notification {
+    /// The line on which it starts.
+    pub(crate) line: usize,
+    pub(crate) gateway: String,
+    pub(crate) path: PathAndQuery,
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Bytes,
+}
+
+/// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays
+/// and files that were joined all work.
+///
+/// # Errors
+/// The line on which an invalid notification starts, and what is wrong with it.
+pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
+    let (mut notifications, mut line) = (Vec::new(), 1);
+    loop {
+        let rest = text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
+        line += text[..text.len() - rest.len()].matches('\n').count();
+        let within_limit = &rest.as_bytes()[..rest.len().min(REPLAY_NOTIFICATION_BYTES_MAX)];
+        let mut values = Deserializer::from_slice(within_limit).into_iter::<Value>();
+        let Some(value) = values.next() else { return Ok(notifications) };
+        let value = value.map_err(|error| match error.is_eof() {
+            true if within_limit.len() < rest.len() => (line, "it has more than 1 MiB"),
+            true => (line, "the file ends in the middle of it"),
+            false => (line, "it is not JSON, or is nested too deeply"),
+        })?;
+        notifications.push(notification(line, value).map_err(|why| (line, why))?);
+        let (read, unread) = rest.split_at(values.byte_offset());
+        (line, text) = (line + read.matches('\n').count(), unread);
+    }
+}
+
+fn notification(line: usize, saved: Value) -> Result<Notification, &'static str> {
+    // `jq` without `-r` writes a stored line as a string.
+    let saved = saved.as_str().and_then(|quoted| serde_json::from_str(quoted).ok()).unwrap_or(saved);
+    let gateway = saved.get("gateway").and_then(Value::as_str).ok_or("it is not an object with the keys gateway and body")?;
+    let gateway = input::trim(gateway).to_ascii_lowercase();
+    let is_name =
+        gateway.len() <= GATEWAY_CHARS_MAX && gateway.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    let path =
+        format!("/v1/webhooks/{gateway}").parse().ok().filter(|_| is_name).ok_or("its gateway is not a name such as xendit")?;
+    let body = match saved.get("body") {
+        Some(Value::String(body)) => body.clone(),
+        // Neither gateway signs the body's bytes, so a parsed one is as good.
+        Some(parsed @ Value::Object(_)) => parsed.to_string(),
+        _ => return Err("its body is missing, or is neither a string nor an object"),
+    };
+    Ok(Notification { line, gateway, path, headers: headers(&saved["headers"])?, body: body.into() })
+}
+
+fn headers(saved: &Value) -> Result<HeaderMap, &'static str> {
+    let mut headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
+    if !saved.is_object() && !saved.is_null() {
+        return Err("its headers are not an object");
+    }
+    for (name, value) in saved.as_object().into_iter().flatten() {
+        let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| "one of its headers has an invalid name")?;
+        // Go, PHP and Java save each value in a list.
+        let text = match value.get(0).unwrap_or(value) {
+            Value::String(text) => text.trim().to_owned(),
+            other => other.to_string(),
+        };
+        if !CONNECTION_HEADERS.contains(&name) {
+            let value = HeaderValue::from_str(&text).map_err(|_| "one of its headers has an invalid value")?;
+            headers.try_insert(name, value).map_err(|_| "it has too many headers")?;
+        }
+    }
+    Ok(headers)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::fuzz;
+
+    const TOKEN: &str = "hush-hush";
+
+    fn saved() -> Value {
+        json!({"gateway": "xendit", "headers": {"x-callback-token": TOKEN}, "body": r#"{"amount":20000}"#})
+    }
+
+    #[test]
+    fn every_shape_gives_the_same_notifications() {
+        let (one, clean) = (saved(), parse(&saved().to_string()).unwrap().remove(0));
+        let logged = json!({
+            "at": "noon", "gateway": "Xendit", "body": {"amount": 20_000},
+            "headers": {"X-Callback-Token": [TOKEN], "Content-Length": 3},
+        });
+        for (text, lines) in [
+            (format!("{one}\r\n\r\n\u{feff}{one}\r\n"), [1, 3]),
+            (json!([one, one]).to_string(), [1, 1]),
+            (format!("{:#}", json!([one, one])), [2, 9]),
+            (format!("{one:#}\n{one},\n"), [1, 8]),
+            (format!("{}\n{logged}", json!(one.to_string())), [1, 2]),
+        ] {
+            let read = parse(&text).unwrap();
+            assert_eq!(read.iter().map(|it| it.line).collect::<Vec<_>>(), lines, "{text}");
+            assert!(read.into_iter().all(|it| Notification { line: 1, ..it } == clean), "{text}");
+        }
+    }
+
+    #[test]
+    fn error_names_the_line_and_the_cause() {
+        let with = |key: &str, value: Value| {
+            let mut saved = saved();
+            saved[key] = value;
+            saved.to_string()
+        };
+        for (second, cause) in [
+            (saved().to_string()[..40].to_owned(), "ends in the middle"),
+            (format!("token={TOKEN}"), "not JSON"),
+            (r#"{"a":"#.repeat(100_000), "nested too deeply"),
+            (json!({"id": "inv-1", "status": "PAID"}).to_string(), "keys gateway and body"),
+            (with("gateway", json!(format!("xendit?{TOKEN}"))), "not a name"),
+            (with("body", json!(7)), "its body"),
+            (with("body", json!("é".repeat(REPLAY_NOTIFICATION_BYTES_MAX / 2))), "more than 1 MiB"),
+            (with("headers", (0..40_000).map(|number| (format!("h{number}"), "")).collect()), "too many headers"),
+            (with("headers", json!(TOKEN)), "not an object"),
+            (with("headers", json!({format!("x-callback-token: {TOKEN}"): ""})), "invalid name"),
+        ] {
+            let (line, why) = parse(&format!("{}\n{second}", saved())).unwrap_err();
+            assert!(line == 2 && why.contains(cause), "{line}: {why}");
+        }
+    }
+
+    #[test]
+    fn fuzz_replay_files() {
+        let logged = json!({"gateway": " Midtrans", "body": {"amount": 2e4}, "headers": {"A": [TOKEN], "Host": 3, "b": null}});
+        let seeds =
+            [format!("{}\r\n\u{feff}{}", saved(), json!(saved().to_string())), format!("{:#}", json!([logged, saved()]))];
+        fuzz::run(&seeds.map(String::into_bytes), |input| {
+            let text = String::from_utf8_lossy(input);
+            let lines = 1..=text.matches('\n').count() + 1;
+            let notifications = parse(&text).unwrap_or_else(|(line, why)| {
+                assert!(lines.contains(&line));
+                fuzz::assert_discreet(why, &[TOKEN]);
+                Vec::new()
+            });
+            for read in notifications {
+                assert!(lines.contains(&read.line));
+                assert_eq!(read.path.path().strip_prefix("/v1/webhooks/"), Some(read.gateway.as_str()));
+                assert!(!CONNECTION_HEADERS.iter().any(|name| read.headers.contains_key(name)));
+                let text = |bytes| str::from_utf8(bytes).unwrap();
+                let headers: Value = read.headers.iter().map(|(name, value)| (name.as_str(), text(value.as_bytes()))).collect();
+                let again = json!({"gateway": read.gateway, "headers": headers, "body": text(&read.body)});
+                assert_eq!(parse(&again.to_string()), Ok(vec![Notification { line: 1, ..read }]));
+            }
+        });
+    }
+}

@@ -1,0 +1,152 @@
+//! Parsers of amounts, counts, times and names, as Indonesian and English speakers type them.
+//!
+//! A value with one possible meaning is read. Any other is refused with the wanted form.
+
+pub(crate) mod dates;
+pub(crate) mod time;
+
+use std::time::Duration;
+
+use crate::domain::{Gateway, serial_code};
+use crate::input;
+
+const INDONESIAN_UNITS: [(&str, &str); 7] =
+    [("detik", "s"), ("menit", "min"), ("jam", "h"), ("hari", "d"), ("minggu", "w"), ("bulan", "months"), ("tahun", "y")];
+
+/// Parses digits that may be grouped in threes by one separator. A whole number has no fraction, so
+/// three digits after a point or a comma are thousands.
+fn whole_number(text: &str) -> Option<u64> {
+    let separator = text.chars().find(|c| c.is_whitespace() || ".,_".contains(*c));
+    let groups: Vec<_> = text.split(|c| Some(c) == separator).collect();
+    let is_grouped =
+        (1..=3).contains(&groups[0].len()) && !text.starts_with('0') && groups[1..].iter().all(|group| group.len() == 3);
+    let digits = groups.concat();
+    digits.parse().ok().filter(|_| (separator.is_none() || is_grouped) && digits.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+/// Parses `20000`, `Rp 20.000,00`, `IDR 20,000.00` or `Rp20.000,-`.
+pub(crate) fn whole_rupiah(text: &str) -> Option<i64> {
+    let text = text.to_ascii_lowercase();
+    let bare = ["rp.", "rp", "idr"].iter().find_map(|unit| text.strip_prefix(unit));
+    let bare = bare.or_else(|| ["idr", "rupiah"].iter().find_map(|unit| text.strip_suffix(unit))).unwrap_or(&text).trim();
+    let whole = match bare.rfind([',', '.']).map(|at| (&bare[..at], &bare[at..=at], bare[at + 1..].trim())) {
+        // 20.000.00 has more likely lost a zero than gained cents.
+        Some((whole, mark, "00" | "0")) if !whole.contains(mark) => whole,
+        Some((whole, _, "-")) => whole,
+        _ => bare,
+    };
+    whole_number(whole)?.try_into().ok()
+}
+
+/// Removes quotes, and the plus sign that Rust's own parser of numbers accepts.
+fn unsigned(text: &str) -> &str {
+    let text = input::unquote(text);
+    text.strip_prefix('+').unwrap_or(text)
+}
+
+pub(crate) fn rupiah(text: &str) -> Result<i64, &'static str> {
+    let text = unsigned(text);
+    // Typed by hand, 20.00 is more likely 20.000 without its last zero than twenty rupiah.
+    let has_cents = text
+        .rsplit_once([',', '.'])
+        .is_some_and(|(before, after)| before.ends_with(|c: char| c.is_ascii_digit()) && after.trim_start().starts_with('0'));
+    whole_rupiah(text)
+        .filter(|idr| !(has_cents && (1..1_000).contains(idr)))
+        .ok_or("must be whole rupiah, such as 20000, 20.000 or Rp20.000,00")
+}
+
+pub(crate) fn count<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
+    let number = whole_number(unsigned(text)).ok_or("must be a whole number, such as 1500 or 1.500")?;
+    number.try_into().map_err(|_| "is too large")
+}
+
+pub(crate) fn percent(text: &str) -> Result<u32, &'static str> {
+    count(input::unquote(text).trim_end_matches('%')).map_err(|_| "must be a whole percentage, such as 75 or 75%")
+}
+
+/// Takes no separators, because 812.100 is also how the position of a command is written.
+pub(crate) fn log_index(text: &str) -> Result<u64, &'static str> {
+    input::unquote(text).parse().map_err(|_| "must be a log index of digits only, such as 1500")
+}
+
+/// Finds a number in a duration that may be thousands or a fraction. Returns it with its value as
+/// thousands.
+pub(crate) fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
+    let numbers = text.split(|c: char| !c.is_ascii_digit() && !".,".contains(c));
+    numbers.filter(|number| number.contains(['.', ','])).find_map(|number| Some((number, whole_number(number)?)))
+}
+
+/// Parses a duration with English or Indonesian units, and a decimal point or comma.
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+    // Scripts rely on the decimal point, so only a comma is refused.
+    if let Some((number, whole)) = ambiguous_number(text).filter(|_| text.contains(',')) {
+        return Err(format!("{number} may be thousands or a fraction: write {whole}, or use a smaller unit"));
+    }
+    let text = text.replace(',', ".");
+    let english = || INDONESIAN_UNITS.iter().fold(text.to_lowercase(), |text, (unit, english)| text.replace(unit, english));
+    input::duration(&text).or_else(|_| input::duration(&english()))
+}
+
+/// Returns the clean spelling of an existing series' code. The node validates it.
+pub(crate) fn series(text: &str) -> Result<String, &'static str> {
+    Ok(serial_code::normalize_series(input::unquote(text)))
+}
+
+pub(crate) fn gateway(text: &str) -> Result<String, String> {
+    let name = input::unquote(text).to_ascii_lowercase();
+    // In a filter, the empty name means every gateway.
+    if !name.is_empty() {
+        Gateway::new(&name).map_err(|limit| limit.to_string())?;
+    }
+    Ok(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_way_to_write_an_amount_gives_the_same() {
+        let plain = ["20000", "020000", "20000.00", "20000,0", "20.000", "20,000", "20\u{a0}000", "20_000", "20,000.00"];
+        let named = ["Rp20.000", "Rp 20.000,00", "Rp20.000,-", "Rp20.000.-", "rp. 20.000,00", "IDR 20000", "20.000 rupiah"];
+        for text in plain.into_iter().chain(named) {
+            assert_eq!(whole_rupiah(text), Some(20_000), "{text}");
+        }
+        assert_eq!([" +20000\r", "'Rp1.020.000'", "0", "Rp500,-"].map(rupiah), [Ok(20_000), Ok(1_020_000), Ok(0), Ok(500)]);
+    }
+
+    #[test]
+    fn doubtful_amount_is_refused_with_the_wanted_form() {
+        let misgrouped = ["2.00.000", "20000.000", "20.000,000", "20.000.00", "20,000,0", "20 00", "0.500", ".000"];
+        let short_of_zeros = ["20.00", "Rp20,00", "200.0 IDR"];
+        let others = ["", "Rp", "-20000", "20000.50", "20,5", "2E+04", "$20000", "20rb", "1,5jt", "9223372036854775808"];
+        for text in misgrouped.into_iter().chain(short_of_zeros).chain(others) {
+            assert!(rupiah(text).is_err_and(|why| why.contains("such as 20000")), "{text}");
+        }
+        assert_eq!(whole_rupiah("+20000"), None, "a sign in a statement gives a direction");
+    }
+
+    #[test]
+    fn count_may_be_grouped_but_has_no_fraction() {
+        for text in ["1500000", "1.500.000", "1,500,000", "1 500 000", "1_500_000", " +1500000 "] {
+            assert_eq!(count(text), Ok(1_500_000_u32), "{text}");
+        }
+        for text in ["", "1.5", "1,50", "1.500,000", "-1", "1e3", "Rp5"] {
+            assert!(count::<u32>(text).is_err_and(|why| why.contains("such as 1500")), "{text}");
+        }
+        assert_eq!(count::<u16>("70.000"), Err("is too large"));
+        assert_eq!(["75", "75%", "75 %"].map(percent), [Ok(75); 3]);
+        assert!(percent("0.75").is_err() && log_index("812.100").is_err());
+    }
+
+    #[test]
+    fn duration_is_read_unless_its_number_has_two_meanings() {
+        for text in ["90m", "1.5h", "1,5h", "1,5 Jam", "1 jam 30 menit", "5400 detik", "0.0625d", "1H 30min"] {
+            assert_eq!(duration(text), Ok(Duration::from_secs(5_400)), "{text}");
+        }
+        assert_eq!(["0,250s", "1.250s"].map(duration), [250, 1_250].map(|ms| Ok(Duration::from_millis(ms))));
+        for (text, wanted) in [("3,600s", "write 3600"), ("1h 1,500ms", "write 1500"), ("90", "such as 250ms")] {
+            assert!(duration(text).is_err_and(|why| why.contains(wanted)), "{text}");
+        }
+    }
+}

@@ -1,0 +1,322 @@
+//! Health assessment: derives the cluster's condition and the next step from the nodes' statuses.
+
+use std::collections::BTreeSet;
+
+use super::diagnosis;
+use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::operations::exit::{Code, Failure, counted};
+use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
+use crate::transport::peers::Cause;
+
+/// Determines the exit code of `status`: the worst condition that the responses show. There
+/// is at least one.
+pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+    // After `init`, a member stays uninitialised until a leader has reached it.
+    let mut waiting = answers.iter().filter(|status| status.role() == NodeRole::Uninitialized);
+    if let Some((id, cause)) = waiting.find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
+    {
+        let (message, next) =
+            explained(format!("node {id} is uninitialised, but other nodes belong to a cluster"), "", Some(cause));
+        return Err(Failure::new(Code::Unhealthy, message, next));
+    }
+    if let Some((message, next)) = cluster_problem(answers) {
+        return Err(Failure::new(Code::Unhealthy, message, next));
+    }
+    let voters = voters(answers);
+    if answers.iter().all(|status| !status.hears_leader) {
+        let next = "check that a majority of voters are running and can reach each other";
+        let cause = diagnosis::cause_of_no_leader(answers, &voters);
+        let (message, next) = explained("no node is in contact with a leader".to_owned(), next, cause);
+        return Err(Failure::new(Code::Unhealthy, message, next));
+    }
+    let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
+    let mut reasons: Vec<(String, String)> = of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
+    // If all voters respond, a silent address belongs to a learner or a removed node.
+    let absent: Vec<u64> =
+        voters.iter().copied().filter(|voter| answers.iter().all(|status| status.node_id != *voter)).collect();
+    let silent = absent.len().min(asked - answers.len());
+    let (voters, lost, unasked) = (voters.len(), reasons.len() + silent, absent.len() - silent);
+    if silent > 0 {
+        let ids: Vec<String> = absent.iter().map(|id| format!("node {id}")).collect();
+        let ids = ids.join(if unasked == 0 { ", " } else { " or " });
+        let cause = absent.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
+        let next =
+            cause.map_or("check that those nodes run; the lines above say why they did not respond", |cause| &cause.next_step);
+        // A node that is down matters more than one that is drained or behind.
+        reasons.insert(0, (format!("no response from {silent} of {} ({ids})", counted(voters, "voter")), next.to_owned()));
+    }
+    let why = reasons.iter().map(|(why, _)| why.as_str()).collect::<Vec<_>>().join(", ");
+    let bring_back = reasons.first().map_or("", |(_, next)| next);
+    // A majority is more than half; with exactly that many left, the next loss stops the cluster.
+    let Some(to_spare) = (voters - lost).checked_sub(voters / 2 + 1) else {
+        return Err(Failure::new(Code::Unhealthy, why, bring_back));
+    };
+    let (message, next) = match (lost, unasked, to_spare) {
+        (0, 0, 0) => (
+            format!("a cluster of {voters} cannot tolerate a failure: losing one node stops it"),
+            "add voters with `stampede member add`: three tolerate one failure, five tolerate two",
+        ),
+        (0, 0, _) => return Ok(()),
+        (0, _, _) => (
+            format!(
+                "{unasked} of {voters} members {} not queried, so the cluster's fault tolerance is unknown",
+                if unasked == 1 { "was" } else { "were" }
+            ),
+            "pass the admin addresses of all members to --admin",
+        ),
+        (_, _, 0) => (format!("{why}; one more failure stops the cluster"), bring_back),
+        _ => (format!("{why}; at most {to_spare} more may be lost"), bring_back),
+    };
+    Err(Failure::new(Code::Degraded, message, next))
+}
+
+/// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
+pub(crate) fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
+    match judged.as_ref().map_err(|failure| failure.code) {
+        Ok(()) => "healthy",
+        Err(Code::Degraded) => "degraded",
+        Err(Code::Unreachable) => "unreachable",
+        Err(Code::Denied) => "denied",
+        Err(_) => "unhealthy",
+    }
+}
+
+/// Puts the verdict before the message.
+pub(crate) fn prefix_verdict(judged: Result<(), Failure>) -> Result<(), Failure> {
+    let word = verdict_word(&judged);
+    judged.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
+}
+
+/// # Errors
+/// The healthy voters other than `node` are not a majority.
+pub(crate) fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
+    let voters = voters(all).len();
+    let (left, quorum) = (healthy_voters(all).into_iter().filter(|voter| *voter != node).count(), voters / 2 + 1);
+    if left >= quorum {
+        return Ok(());
+    }
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        format!(
+            "without node {node}, {left} of {} {} known to be healthy, and the quorum is {quorum}",
+            counted(voters, "voter"),
+            if left == 1 { "is" } else { "are" }
+        ),
+        "find the others with `stampede status` (pass all nodes to --admin), and undrain or restore them first",
+    ))
+}
+
+/// Returns the reason why this node is unhealthy, if it is, and the next step.
+fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -> Option<(String, String)> {
+    let id = status.node_id;
+    let (why, next) = match status {
+        // Other nodes are in contact with a leader, so this one is partitioned from them.
+        status if !status.hears_leader => {
+            let (why, next) =
+                (format!("node {id} is not in contact with a leader"), "check the network between it and the leader");
+            return Some(explained(why, next, diagnosis::cause_at(answers, id)));
+        }
+        status if status.ledger_differs => (
+            "has diverged from the majority's ledger",
+            format!("keep its data, and replace it with `stampede member replace {id}`"),
+        ),
+        status if status.other_serial_key => {
+            ("lacks one of the cluster's serial keys", Cause::SerialKey.next_step().to_owned())
+        }
+        // The node exits when its disk is full.
+        status if status.disk_low => ("is low on disk space", "free space on its disk, or enlarge it".to_owned()),
+        status if status.draining => {
+            ("is drained or shutting down", format!("restart it, or return it to service with `stampede undrain {id}`"))
+        }
+        status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
+            ("is catching up", "wait for it with `stampede health --wait`".to_owned())
+        }
+        _ => return None,
+    };
+    Some((format!("node {id} {why}"), next))
+}
+
+/// Returns a symptom with its cause and the cause's next step, or with `next` if none is known.
+fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, String) {
+    match cause {
+        Some(cause) => (format!("{symptom}: {}", cause.description), cause.next_step.clone()),
+        None => (symptom, next.to_owned()),
+    }
+}
+
+/// Returns the voters according to the most up-to-date node.
+pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+    let furthest = answers.iter().max_by_key(|status| (status.committed_index, status.members.len()));
+    furthest.iter().flat_map(|status| &status.members).filter(|member| member.voter).map(|member| member.node_id).collect()
+}
+
+/// Returns the voters that responded and are healthy.
+fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+    let sound = answers.iter().filter(|status| unhealthy_reason(status, answers).is_none()).map(|status| status.node_id);
+    &voters(answers) & &sound.collect()
+}
+
+/// Finds a problem that node failures do not explain, or that stops the whole cluster. Returns its
+/// description and the next step.
+fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, &'static str)> {
+    let without_cluster = answers.iter().find(|status| status.role() == NodeRole::Uninitialized);
+    if answers.iter().all(|status| status.role() == NodeRole::Uninitialized) {
+        return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME"));
+    }
+    if let Some(stopped) = answers.iter().find(|status| status.role() == NodeRole::Shutdown) {
+        let message = format!("node {} has stopped after a fatal error", stopped.node_id);
+        return Some((message, "find the cause in its log, then restart or replace it"));
+    }
+    if let Some(alone) = without_cluster {
+        let message = format!("node {} is uninitialised, but other nodes belong to a cluster", alone.node_id);
+        return Some((
+            message,
+            "check that its id and addresses are a member's; a node that lost its disk must join as a new member",
+        ));
+    }
+    if let Some(odd) = answers.iter().find(|status| status.ledger_differs && status.role() == NodeRole::Learner) {
+        return Some((
+            format!("learner {} has diverged from the majority's ledger", odd.node_id),
+            "remove it and add a new node",
+        ));
+    }
+    for (at, one) in answers.iter().enumerate() {
+        for other in &answers[at + 1..] {
+            if one.cluster_id != other.cluster_id {
+                let message = format!("nodes {} and {} belong to different clusters", one.node_id, other.node_id);
+                return Some((message, "pass only the nodes of one cluster to --admin"));
+            }
+            let is_known = one.ledger_differs || other.ledger_differs;
+            if one.applied_index == other.applied_index && one.digest != other.digest && !is_known {
+                let (a, b, index) = (one.node_id, other.node_id, one.applied_index);
+                let message = format!("nodes {a} and {b} have different ledgers at index {index}");
+                return Some((message, "stop sending traffic to the cluster, preserve both nodes' data, and report this"));
+            }
+        }
+    }
+    if answers.iter().any(|status| status.refuses_new_orders) {
+        let low: Vec<String> =
+            answers.iter().filter(|status| status.disk_low).map(|status| status.node_id.to_string()).collect();
+        let message = format!(
+            "new orders are rejected (DISK_LOW): too few nodes have enough disk space; low on nodes {}",
+            low.join(", ")
+        );
+        return Some((message, "free space on those disks or enlarge them: orders are then accepted again automatically"));
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::admin::Member;
+
+    fn node(hears_leader: bool) -> GetStatusResponse {
+        let members = (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
+        GetStatusResponse {
+            role: NodeRole::Follower.into(),
+            cluster_id: "a".to_owned(),
+            applied_index: 5,
+            digest: "d1".to_owned(),
+            leader_id: 1,
+            hears_leader,
+            members,
+            ..GetStatusResponse::default()
+        }
+    }
+
+    /// Assigns the node ids 1, 2 and so on.
+    fn numbered(answers: &[GetStatusResponse]) -> Vec<GetStatusResponse> {
+        (1..).zip(answers).map(|(node_id, status)| GetStatusResponse { node_id, ..status.clone() }).collect()
+    }
+
+    fn with_role(role: NodeRole) -> GetStatusResponse {
+        GetStatusResponse { role: role.into(), ..node(true) }
+    }
+
+    #[test]
+    fn exit_code_is_the_worst_observed_condition() {
+        let other_cluster = GetStatusResponse { cluster_id: "b".to_owned(), ..node(true) };
+        let other_ledger = GetStatusResponse { digest: "d2".to_owned(), ..node(true) };
+        let odd = GetStatusResponse { ledger_differs: true, ..other_ledger.clone() };
+        let odd_learner = GetStatusResponse { role: NodeRole::Learner.into(), ..odd.clone() };
+        let of_members = |count| GetStatusResponse { members: node(true).members[..count].to_vec(), ..node(true) };
+        let low = || GetStatusResponse { disk_low: true, ..node(true) };
+        let refuses = || GetStatusResponse { refuses_new_orders: true, ..low() };
+        let behind = GetStatusResponse { applied_index: 4, digest: "d0".to_owned(), ..node(true) };
+        let table = [
+            (vec![node(true), node(true), node(true)], 3, None),
+            (vec![node(true), node(true), behind], 3, None),
+            (vec![node(true)], 1, Some(Code::Degraded)),
+            (vec![of_members(1)], 1, Some(Code::Degraded)),
+            (vec![of_members(2); 2], 2, Some(Code::Degraded)),
+            (vec![node(true), node(true), node(true), odd_learner], 4, Some(Code::Unhealthy)),
+            (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
+            (vec![with_role(NodeRole::Uninitialized), node(true), node(true)], 3, Some(Code::Unhealthy)),
+            (vec![with_role(NodeRole::Shutdown), node(true), node(true)], 3, Some(Code::Unhealthy)),
+            (vec![node(true), node(true), other_cluster], 3, Some(Code::Unhealthy)),
+            (vec![node(true), node(true), other_ledger], 3, Some(Code::Unhealthy)),
+            (vec![node(true), node(true), odd], 3, Some(Code::Degraded)),
+            (vec![node(false), node(false), node(false)], 3, Some(Code::Unhealthy)),
+            (vec![node(true), node(true), node(false)], 3, Some(Code::Degraded)),
+            (vec![node(true), node(true), low()], 3, Some(Code::Degraded)),
+            (vec![refuses(), refuses(), refuses()], 3, Some(Code::Unhealthy)),
+            (vec![node(true), node(true)], 3, Some(Code::Degraded)),
+            (vec![node(true), node(false)], 3, Some(Code::Unhealthy)),
+            (vec![node(true)], 3, Some(Code::Unhealthy)),
+        ];
+        for (answers, asked, expected) in table {
+            assert_eq!(assess(&numbered(&answers), asked).err().map(|failure| failure.code), expected, "{answers:?}");
+        }
+    }
+
+    #[test]
+    fn degraded_message_names_the_unhealthy_node() {
+        let told = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
+        assert_eq!(told.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
+        let told = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
+        assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
+    }
+
+    #[test]
+    fn next_step_fits_the_cause() {
+        let problems = vec![Problem { cause: "dns".into(), peer_id: 1, description: "stale".into(), next_step: "DNS".into() }];
+        for (third, next) in [
+            (GetStatusResponse { draining: true, ..node(true) }, "stampede undrain 3"),
+            (GetStatusResponse { disk_low: true, ..node(true) }, "free space"),
+            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serials.key_file"),
+            (GetStatusResponse { problems, ..node(false) }, "DNS"),
+        ] {
+            let failure = assess(&numbered(&[node(true), node(true), third]), 3).unwrap_err();
+            assert!(failure.next.contains(next), "{failure}");
+        }
+    }
+
+    #[test]
+    fn counts_voters_not_addresses() {
+        let told = |voters, answering: &[u64], asked| {
+            let members: Vec<_> =
+                (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
+            let answer = |node_id: &u64| GetStatusResponse { node_id: *node_id, members: members.clone(), ..node(true) };
+            prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
+                .map_or_else(|told| told.message, |()| String::new())
+        };
+        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters (node 5); at most 1 more may be lost");
+        assert_eq!(
+            told(5, &[1, 2, 3], 5),
+            "degraded: no response from 2 of 5 voters (node 4, node 5); one more failure stops the cluster"
+        );
+        assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
+        assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
+        for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
+            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members was not queried"), "{who}");
+        }
+    }
+
+    #[test]
+    fn drained_or_lagging_node_is_not_healthy() {
+        let drained = GetStatusResponse { draining: true, ..node(true) };
+        let behind = GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
+        assert_eq!(healthy_voters(&numbered(&[drained, node(true), behind])), [2].into());
+    }
+}

@@ -1,0 +1,217 @@
+//! Health of a node and of a cluster.
+//!
+//! This file has a node's readiness: one list of named checks behind `/readyz`, `/startupz` and
+//! gRPC health. The submodules derive a cluster's condition from what its nodes report.
+//!
+//! `/livez` is not here: it succeeds as long as the process responds. It never depends on the
+//! quorum, so that the nodes of a leaderless cluster are not restarted one by one.
+
+pub(crate) mod assessment;
+pub(crate) mod diagnosis;
+pub(crate) mod digests;
+
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use parking_lot::{Mutex, MutexGuard};
+
+use crate::consensus::{NodeStatus, Role};
+use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+
+/// Process state that readiness depends on, in addition to the node's status.
+#[derive(Debug, Default)]
+pub struct Lifecycle {
+    is_started: AtomicBool,
+    is_stopping: AtomicBool,
+    /// Series that were opened with a different serial key from the one this process has.
+    series_of_other_keys: Mutex<Vec<String>>,
+    /// Check values of the ledger's keys that this process lacks. A new key has no series yet.
+    missing_serial_keys: Mutex<String>,
+}
+
+impl Lifecycle {
+    /// All listeners are open.
+    pub fn started(&self) {
+        self.is_started.store(true, Relaxed);
+    }
+
+    /// A graceful shutdown has begun: new requests should go to other nodes.
+    pub fn stopping(&self) {
+        self.is_stopping.store(true, Relaxed);
+    }
+
+    /// Returns true if the list has changed.
+    pub fn set_series_of_other_keys(&self, series: Vec<String>) -> bool {
+        let mut known = self.series_of_other_keys();
+        let is_new = *known != series;
+        *known = series;
+        is_new
+    }
+
+    /// Returns true if the list has changed.
+    pub fn set_missing_serial_keys(&self, keys: &str) -> bool {
+        std::mem::replace(&mut *self.missing_serial_keys.lock(), keys.to_owned()) != keys
+    }
+
+    fn series_of_other_keys(&self) -> MutexGuard<'_, Vec<String>> {
+        self.series_of_other_keys.lock()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    pub name: &'static str,
+    pub is_ok: bool,
+    /// Reason for the failure; empty if the check passes.
+    pub detail: String,
+}
+
+fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Check {
+    Check { name, is_ok, detail: if is_ok { String::new() } else { detail() } }
+}
+
+/// Names of the [`readiness`] checks, for `exclude` and for initialising the metrics.
+pub const READINESS: [&str; 10] =
+    ["started", "running", "initialized", "voter", "leader", "applied", "ledger", "disk", "serial_key", "serving"];
+
+/// In the order of [`READINESS`].
+#[must_use]
+pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
+    let lag = status.apply_lag();
+    let others = lifecycle.series_of_other_keys();
+    let missing_keys = lifecycle.missing_serial_keys.lock();
+    vec![
+        check("started", lifecycle.is_started.load(Relaxed), || "listeners are not open yet".to_owned()),
+        check("running", status.fatal.is_none() && status.role != Role::Shutdown, || {
+            status.fatal.clone().unwrap_or_else(|| "consensus has stopped".to_owned())
+        }),
+        check("initialized", status.initialized, || "waiting for `stampede init`".to_owned()),
+        check("voter", status.role != Role::Learner, || {
+            format!("this node is a learner: run `stampede member promote {}` once it has caught up", status.node_id)
+        }),
+        check("leader", status.hears_leader, || {
+            if status.leads() {
+                "this leader is not in contact with a majority"
+            } else {
+                "no contact with a leader that reaches both this node and a majority"
+            }
+            .to_owned()
+        }),
+        check("applied", lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
+            format!("{lag} committed entries are not yet applied; the limit is {READY_APPLY_LAG_ENTRIES_MAX}")
+        }),
+        check("ledger", status.ledger_differs().is_none(), || {
+            let log_index = status.ledger_differs().unwrap_or_default();
+            let node_id = status.node_id;
+            format!("the ledger differs from the majority's at log index {log_index}: run `stampede member replace {node_id}`")
+        }),
+        // Fails only while other nodes have space: if all disks are low, every node must keep
+        // accepting payments.
+        check("disk", !status.disk_low || status.refuses_new_orders, || {
+            "free disk space is below node.disk_floor, and other nodes have enough".to_owned()
+        }),
+        check("serial_key", others.is_empty() && missing_keys.is_empty(), || {
+            let lacks = format!("serials.key_file and serials.more_key_files lack the ledger's key {missing_keys}");
+            if others.is_empty() {
+                lacks
+            } else {
+                format!("series {} was opened with a different key: {lacks}", others.join(", "))
+            }
+        }),
+        check("serving", !status.draining && !lifecycle.is_stopping.load(Relaxed), || {
+            "this node is being drained or stopped".to_owned()
+        }),
+    ]
+}
+
+#[cfg(test)]
+pub mod tests {
+    use super::*;
+    use crate::consensus::MemberStatus;
+    use crate::storage::{LogPosition, StateDigest};
+
+    /// A voter, without the details that only the leader knows.
+    pub fn member(node_id: u64) -> MemberStatus {
+        MemberStatus {
+            node_id,
+            peer_address: String::new(),
+            client_address: String::new(),
+            voter: true,
+            heard: None,
+            matched: None,
+            clock_ahead_ms: None,
+            disk_low: None,
+            ledger_differs: None,
+        }
+    }
+
+    /// A follower that passes every check.
+    pub fn healthy() -> NodeStatus {
+        NodeStatus {
+            node_id: 2,
+            role: Role::Follower,
+            term: 3,
+            voted_for: Some(1),
+            leader: Some(1),
+            hears_leader: true,
+            last_log_index: Some(10),
+            committed: Some(LogPosition { term: 3, index: 10 }),
+            leader_committed: None,
+            applied: Some(LogPosition { term: 3, index: 10 }),
+            snapshot: None,
+            purged: None,
+            digest: StateDigest::default(),
+            level: crate::domain::FeatureLevel::BASE,
+            supported_level: crate::domain::FeatureLevel::LATEST,
+            members: Vec::new(),
+            joint: false,
+            removed: false,
+            initialized: true,
+            draining: false,
+            disk_low: false,
+            refuses_new_orders: false,
+            ledgers_disagree: false,
+            fatal: None,
+        }
+    }
+
+    fn failing(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<&'static str> {
+        readiness(status, lifecycle).into_iter().filter(|check| !check.is_ok).map(|check| check.name).collect()
+    }
+
+    #[test]
+    fn each_problem_fails_only_its_own_check() {
+        let lifecycle = Lifecycle::default();
+        assert_eq!(failing(&healthy(), &lifecycle), ["started"]);
+        lifecycle.started();
+        let far_behind = Some(LogPosition { term: 3, index: 11 + READY_APPLY_LAG_ENTRIES_MAX });
+        let differs = |node_id| vec![MemberStatus { ledger_differs: Some(7), ..member(node_id) }];
+        let table: [(NodeStatus, &[&str]); 12] = [
+            (healthy(), &[]),
+            (NodeStatus { role: Role::Learner, ..healthy() }, &["voter"]),
+            (NodeStatus { fatal: Some("disk".to_owned()), ..healthy() }, &["running"]),
+            (NodeStatus { initialized: false, leader: None, hears_leader: false, ..healthy() }, &["initialized", "leader"]),
+            (NodeStatus { hears_leader: false, ..healthy() }, &["leader"]),
+            (NodeStatus { committed: far_behind, ..healthy() }, &["applied"]),
+            (NodeStatus { leader_committed: far_behind, ..healthy() }, &["applied"]),
+            (NodeStatus { members: differs(2), ..healthy() }, &["ledger"]),
+            (NodeStatus { members: differs(3), ..healthy() }, &[]),
+            (NodeStatus { disk_low: true, ..healthy() }, &["disk"]),
+            (NodeStatus { disk_low: true, refuses_new_orders: true, ..healthy() }, &[]),
+            (NodeStatus { draining: true, ..healthy() }, &["serving"]),
+        ];
+        for (status, expected) in table {
+            assert_eq!(failing(&status, &lifecycle), expected, "{status:?}");
+        }
+        assert!(lifecycle.set_series_of_other_keys(vec!["CPN".to_owned()]));
+        assert_eq!(failing(&healthy(), &lifecycle), ["serial_key"]);
+        assert!(lifecycle.set_series_of_other_keys(Vec::new()));
+        lifecycle.stopping();
+        assert_eq!(failing(&healthy(), &lifecycle), ["serving"]);
+    }
+
+    #[test]
+    fn readiness_names_match_checks_in_order() {
+        let names: Vec<&str> = readiness(&healthy(), &Lifecycle::default()).into_iter().map(|check| check.name).collect();
+        assert_eq!(names, READINESS);
+    }
+}

@@ -1,0 +1,124 @@
+//! A certificate authority in a folder, and the certificates that it issues.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose as Purpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose as Usage, PublicKeyData as _, SanType,
+};
+
+use super::files::{PRIVATE, PUBLIC, exists, write_file};
+use crate::clock;
+use crate::limits::CERTIFICATE_BACKDATE;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
+use crate::transport::security::{Certificate, Holder, Identity};
+
+const AUTHORITY_KEY: &str = "ca.key";
+const SCHEME: &str = "spiffe://";
+
+pub(crate) struct Authority {
+    issuer: Issuer<'static, KeyPair>,
+    cluster: String,
+    not_after: u64,
+    /// The text of `ca.crt`, which may also hold other CAs.
+    trusted: String,
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::new(Code::Failed, format!("cannot create the certificate: {error}"), "check its names")
+}
+
+fn now() -> u64 {
+    clock::unix_ms() / 1_000
+}
+
+fn params(common_name: &str, uri: String, hosts: &[String], not_after: u64) -> Result<CertificateParams, Failure> {
+    let at = |seconds| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
+    let mut params = CertificateParams::new(hosts).map_err(failed)?;
+    params.subject_alt_names.push(SanType::URI(uri.try_into().map_err(failed)?));
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, common_name);
+    (params.not_before, params.not_after) = (at(now().saturating_sub(CERTIFICATE_BACKDATE.as_secs())), at(not_after));
+    Ok(params)
+}
+
+impl Authority {
+    /// Returns the path of its certificate. An existing CA is never replaced.
+    pub(crate) fn create(folder: &Path, cluster: &str, valid_for: Duration) -> Result<PathBuf, Failure> {
+        let [certificate_file, key_file] = [AUTHORITIES, AUTHORITY_KEY].map(|name| folder.join(name));
+        if let Some(existing) = [&certificate_file, &key_file].into_iter().find(|file| file.exists()) {
+            return Err(exists(existing, "create a new CA in another folder, with --dir"));
+        }
+        let key = KeyPair::generate().map_err(failed)?;
+        // Each CA has a name of its own, because two are trusted at once during a rotation.
+        let name = format!("stampede CA {}", &blake3::hash(key.der_bytes()).to_hex()[..8]);
+        let mut params = params(&name, format!("{SCHEME}{cluster}"), &[], now() + valid_for.as_secs())?;
+        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        params.key_usages = vec![Usage::KeyCertSign, Usage::CrlSign];
+        let certificate = params.self_signed(&key).map_err(failed)?;
+        write_file(&key_file, &key.serialize_pem(), PRIVATE, false)?;
+        write_file(&certificate_file, &certificate.pem(), PUBLIC, false)?;
+        Ok(certificate_file)
+    }
+
+    pub(crate) fn open(folder: &Path) -> Result<Self, Failure> {
+        let open = || {
+            let key = KeyPair::from_pem(&tls_dir::read_pem(&folder.join(AUTHORITY_KEY))?);
+            let key = key.map_err(|_| tls_dir::within(folder, "ca.key is not an unencrypted PKCS #8 key"))?;
+            let (file, public_key) = (folder.join(AUTHORITIES), *blake3::hash(&key.subject_public_key_info()).as_bytes());
+            let all = tls_dir::certificates(&file)?;
+            let own =
+                all.iter().find_map(|der| Some((der, Certificate::parse(der).ok().filter(|it| it.public_key == public_key)?)));
+            let (der, own) = own.ok_or_else(|| tls_dir::within(folder, "ca.key is not the key of a certificate in ca.crt"))?;
+            let cluster = own.uris.iter().find_map(|uri| uri.strip_prefix(SCHEME));
+            let cluster =
+                cluster.ok_or_else(|| tls_dir::within(folder, "ca.crt names no cluster: issue with its own tools"))?;
+            if own.not_after <= now() {
+                return Err(tls_dir::within(folder, "the CA has expired"));
+            }
+            let issuer = Issuer::from_ca_cert_der(der, key).map_err(|error| tls_dir::within(folder, &error.to_string()))?;
+            Ok(Self { issuer, cluster: cluster.to_owned(), not_after: own.not_after, trusted: tls_dir::read_pem(&file)? })
+        };
+        open().map_err(|problem| {
+            Failure::new(Code::Failed, problem, "pass the CA's folder in --dir, or run `stampede cert create-ca`")
+        })
+    }
+
+    /// Writes a folder with a new key and its certificate, which does not outlive the CA. Returns
+    /// the path of a copy of the client's certificate that it replaces, if any.
+    pub(crate) fn issue(
+        &self,
+        folder: &Path,
+        holder: Holder,
+        hosts: &[String],
+        valid_for: Duration,
+    ) -> Result<Option<PathBuf>, Failure> {
+        let (name, purposes) = match holder {
+            Holder::Node => ("stampede node".to_owned(), vec![Purpose::ServerAuth, Purpose::ClientAuth]),
+            Holder::Client(caller) => (caller.to_string(), vec![Purpose::ClientAuth]),
+        };
+        let identity = Identity { cluster: self.cluster.clone(), holder };
+        let mut params = params(&name, identity.to_string(), hosts, self.not_after.min(now() + valid_for.as_secs()))?;
+        (params.key_usages, params.extended_key_usages) = (vec![Usage::DigitalSignature], purposes);
+        (params.is_ca, params.use_authority_key_identifier_extension) = (IsCa::ExplicitNoCa, true);
+        let key = KeyPair::generate().map_err(failed)?;
+        let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
+        let is_renewal = matches!(holder, Holder::Client(_)) && folder.join(CERTIFICATE).exists();
+        let previous = is_renewal.then(|| keep_for_revocation(folder)).transpose()?;
+        write_file(&folder.join(AUTHORITIES), &self.trusted, PUBLIC, true)?;
+        write_file(&folder.join(KEY), &key.serialize_pem(), PRIVATE, true)?;
+        write_file(&folder.join(CERTIFICATE), &certificate.pem(), PUBLIC, true)?;
+        Ok(previous)
+    }
+}
+
+/// A certificate stays valid when it is renewed, and can be revoked only from a copy.
+fn keep_for_revocation(folder: &Path) -> Result<PathBuf, Failure> {
+    let previous =
+        tls_dir::read_pem(&folder.join(CERTIFICATE)).map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;
+    let copy = folder.join(format!("previous-{}.crt", &blake3::hash(previous.as_bytes()).to_hex()[..8]));
+    write_file(&copy, &previous, PUBLIC, true)?;
+    Ok(copy)
+}

@@ -1,0 +1,61 @@
+//! Folder of TLS files, with the names that Kubernetes and cert-manager use.
+
+pub(crate) mod authority;
+pub(crate) mod files;
+
+use std::path::Path;
+
+use rustls::pki_types::CertificateDer;
+
+use crate::input;
+use crate::limits::PEM_FILE_BYTES_MAX;
+use crate::transport::security::{KeyPair, NodeCertificates, read_certificates};
+
+/// The trusted CAs. There are two while one replaces the other.
+pub const AUTHORITIES: &str = "ca.crt";
+/// The holder's certificate, followed by any intermediate ones.
+pub const CERTIFICATE: &str = "tls.crt";
+pub const KEY: &str = "tls.key";
+pub const FILES: [&str; 3] = [AUTHORITIES, CERTIFICATE, KEY];
+
+/// # Errors
+/// The file is missing, too large or not text. The error names it.
+pub fn read_pem(path: &Path) -> Result<String, String> {
+    let unreadable = |cause: &dyn std::fmt::Display| format!("cannot read {}: {cause}", path.display());
+    let stat = path.metadata().map_err(|error| unreadable(&error))?;
+    if !stat.is_file() || stat.len() > PEM_FILE_BYTES_MAX {
+        return Err(unreadable(&format_args!("it is not a file of at most {PEM_FILE_BYTES_MAX} bytes")));
+    }
+    let text = input::read_file(path).map_err(|error| match error.kind() {
+        std::io::ErrorKind::InvalidData => unreadable(&"it is not in PEM format"),
+        _ => unreadable(&error),
+    })?;
+    // PEM that was copied out of YAML is indented.
+    Ok(text.lines().flat_map(|line| [input::trim(line), "\n"]).collect())
+}
+
+/// # Errors
+/// The file cannot be read, or holds no certificate.
+pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+    read_certificates(&read_pem(path)?).map_err(|problem| format!("{} {problem}", path.display()))
+}
+
+/// # Errors
+/// A file cannot be read, or the two are no valid pair.
+pub fn key_pair(folder: &Path) -> Result<KeyPair, String> {
+    let (certificate, key) = (read_pem(&folder.join(CERTIFICATE))?, read_pem(&folder.join(KEY))?);
+    KeyPair::from_pem(&certificate, &key).map_err(|problem| within(folder, &problem))
+}
+
+/// # Errors
+/// The folder is not that of a node, or its files do not belong together.
+pub fn of_node(folder: &Path) -> Result<NodeCertificates, String> {
+    let (pair, authorities) = (key_pair(folder)?, certificates(&folder.join(AUTHORITIES))?);
+    NodeCertificates::new(&pair, &authorities).map_err(|problem| within(folder, &problem))
+}
+
+/// Adds the folder to a problem that names only its file.
+#[must_use]
+pub fn within(folder: &Path, problem: &str) -> String {
+    format!("in {}, {problem}", folder.display())
+}

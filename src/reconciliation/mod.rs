@@ -1,0 +1,242 @@
+//! Reconciliation of the ledger's payments with the books of gateways and banks.
+//!
+//! An [`Intake`] takes a gateway's statement and then the ledger's payments. The [`Reconciliation`]
+//! that it becomes compares them order by order, and says which missing payments may be recorded.
+//! [`payouts`] reads a file of refunds that were paid out, and [`sums`] adds up payments.
+//!
+//! Nothing here calls a node or prints: the caller fetches the payments and sends the requests.
+
+mod compare;
+pub(crate) mod payouts;
+mod problem;
+mod spool;
+mod statement;
+pub(crate) mod sums;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::ops::Range;
+
+pub(crate) use self::compare::Verdict;
+use self::compare::{Finding, Recorded, Scope};
+use self::problem::Problem;
+use self::spool::{Item, Order, Sorted, Spool};
+pub(crate) use self::statement::Statement;
+use crate::domain::OrderId;
+use crate::input::gateway::{Source, is_reserved_order_id};
+use crate::proto::v1::{Payment, RecordPaymentRequest};
+
+#[derive(Debug)]
+pub(crate) enum IntakeError {
+    /// What is wrong with the statement. It never quotes the file.
+    Statement(String),
+    /// The statement has no payment, and no period was given.
+    UnknownPeriod,
+    TemporaryFile(io::Error),
+}
+
+/// A statement that has been read, and the payments of the ledger so far.
+pub(crate) struct Intake {
+    source: Source,
+    period: Range<i64>,
+    spool: Spool,
+    not_compared: Sum,
+}
+
+impl Intake {
+    /// Reads a statement for the period `[from, until]`, in Unix milliseconds. A bound of 0 is
+    /// taken from its payments. `advance` is given the bytes that were read.
+    pub(crate) fn read(mut statement: Statement, [from, until]: [i64; 2], advance: impl Fn(u64)) -> Result<Self, IntakeError> {
+        let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
+        let (source, mut not_compared, mut reported) = (statement.source, Sum::default(), 0);
+        while let Some((order, entry)) = statement.next().map_err(IntakeError::Statement)? {
+            let key = match order {
+                Some(order) => Some(order.to_string()),
+                None if entry.movement.is_payment() => {
+                    not_compared.add(entry.amount_idr, 0);
+                    None
+                }
+                // See `UnplacedRefunds`.
+                None => (source == Source::Xendit).then(|| format!("row {}", entry.row)),
+            };
+            if let Some(key) = key {
+                spool.add(&key, &Item::Statement(entry)).map_err(IntakeError::TemporaryFile)?;
+            }
+            let read = statement.table.bytes_read();
+            advance(read - std::mem::replace(&mut reported, read));
+        }
+        advance(statement.table.bytes_read() - reported);
+        let (first, last) =
+            statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or(IntakeError::UnknownPeriod)?;
+        let period = if from > 0 { from } else { first }..if until > 0 { until } else { last + 1 };
+        Ok(Self { source, period, spool, not_compared })
+    }
+
+    /// Adds a payment of the ledger. Add those of every gateway and time, because a row may have
+    /// been recorded by hand, or long after it was paid.
+    pub(crate) fn add(&mut self, payment: Payment) -> io::Result<()> {
+        if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
+            return Ok(());
+        }
+        let name = payment.name.unwrap_or_default();
+        let reversed_idr = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
+        let recorded = Recorded {
+            gateway: name.gateway,
+            payment_id: name.payment_id,
+            amount_idr: payment.amount_idr,
+            at_ms: payment.recorded_at_ms,
+            is_refunded: reversed_idr > 0 || payment.refund.is_some_and(|refund| refund.settled.is_some()),
+            aliases: payment.aliases,
+            reversed_idr,
+        };
+        self.spool.add(&payment.order_id, &Item::Ledger(recorded))
+    }
+
+    /// `links_ids` says whether the ledger recognises a payment by its other ids.
+    pub(crate) fn finish(self, links_ids: bool) -> io::Result<Reconciliation> {
+        let sorted = self.spool.sort()?;
+        let unplaced_refunds = if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
+        let unplaced_refund_idr = unplaced_refunds.map(|refunds| refunds.smallest_idr);
+        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, links_ids };
+        Ok(Reconciliation { scope, sorted, not_compared: self.not_compared, unplaced_refunds })
+    }
+}
+
+/// Refunds that name no known order: at Xendit, the reference of a refund may be its own.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct UnplacedRefunds {
+    pub(crate) count: u64,
+    pub(crate) example_row: u64,
+    smallest_idr: i64,
+}
+
+impl UnplacedRefunds {
+    fn find(sorted: &Sorted) -> io::Result<Option<Self>> {
+        let mut found = Self { count: 0, example_row: 0, smallest_idr: i64::MAX };
+        for order in sorted.orders()? {
+            let Order { entries, ledger, .. } = order?;
+            let has_payment = !ledger.is_empty() || entries.iter().any(|entry| entry.movement.is_payment());
+            for refund in entries.iter().filter(|_| !has_payment) {
+                found.count += 1;
+                found.example_row = refund.row;
+                found.smallest_idr = found.smallest_idr.min(refund.amount_idr);
+            }
+        }
+        Ok((found.count > 0).then_some(found))
+    }
+}
+
+pub(crate) struct Reconciliation {
+    scope: Scope,
+    sorted: Sorted,
+    /// The statement's payments for other systems.
+    pub(crate) not_compared: Sum,
+    pub(crate) unplaced_refunds: Option<UnplacedRefunds>,
+}
+
+impl Reconciliation {
+    /// Returns the time in which the statement should have every payment, in Unix milliseconds.
+    pub(crate) fn period(&self) -> Range<i64> {
+        self.scope.period.clone()
+    }
+
+    /// Compares one order after another. Every call gives the same results in the same sequence.
+    pub(crate) fn comparisons(&self) -> io::Result<impl Iterator<Item = io::Result<Comparison>>> {
+        Ok(self.sorted.orders()?.flat_map(|order| match order {
+            Ok(Order { id, entries, ledger }) => {
+                self.scope.compare(&id, &entries, &ledger).iter().map(|finding| Ok(self.comparison(&id, finding))).collect()
+            }
+            Err(error) => vec![Err(error)],
+        }))
+    }
+
+    fn comparison(&self, order: &str, finding: &Finding<'_>) -> Comparison {
+        Comparison {
+            order_id: order.to_owned(),
+            verdict: finding.verdict,
+            problem: finding.problem,
+            row: finding.entry.map(|entry| entry.row),
+            gateway_idr: finding.entry.map(|entry| entry.amount_idr),
+            payment: finding.recorded.map(|recorded| format!("{}/{}", recorded.gateway, recorded.payment_id)),
+            ledger_idr: finding.recorded.map(|recorded| recorded.amount_idr),
+            request: self.request(order, finding),
+        }
+    }
+
+    fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
+        let entry = finding.entry.filter(|_| finding.verdict == Verdict::MissingInLedger && finding.problem.is_none())?;
+        let mut ids = entry.notified_as.iter().chain(&entry.linked_ids).cloned();
+        Some(RecordPaymentRequest {
+            gateway: self.scope.source.name().to_owned(),
+            payment_id: ids.next()?,
+            order_id: order.to_owned(),
+            amount_idr: entry.amount_idr,
+            other_ids: ids.collect(),
+            ..RecordPaymentRequest::default()
+        })
+    }
+}
+
+/// A row of the statement, a payment of the ledger, or both.
+pub(crate) struct Comparison {
+    pub(crate) order_id: String,
+    pub(crate) verdict: Verdict,
+    pub(crate) problem: Option<Problem>,
+    pub(crate) row: Option<u64>,
+    pub(crate) gateway_idr: Option<i64>,
+    /// For a row that is missing in the ledger, this is a payment that may be the same money.
+    pub(crate) payment: Option<String>,
+    pub(crate) ledger_idr: Option<i64>,
+    /// Records a missing payment that cannot count twice.
+    pub(crate) request: Option<RecordPaymentRequest>,
+}
+
+/// Returns the fee in a payment. A statement shows only what the buyer paid, so a fee is its
+/// distance from the price.
+pub(crate) fn fee_idr(paid_idr: i64, price_idr: i64, fee_max_idr: i64) -> i64 {
+    Some(paid_idr - price_idr).filter(|fee| (1..=fee_max_idr).contains(fee)).unwrap_or(0)
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Sum {
+    pub(crate) payments: u64,
+    pub(crate) gateway_idr: i64,
+    pub(crate) ledger_idr: i64,
+}
+
+impl Sum {
+    fn add(&mut self, gateway_idr: i64, ledger_idr: i64) {
+        self.payments += 1;
+        self.gateway_idr = self.gateway_idr.saturating_add(gateway_idr);
+        self.ledger_idr = self.ledger_idr.saturating_add(ledger_idr);
+    }
+}
+
+/// Sums of the comparisons.
+#[derive(Debug, Default)]
+pub(crate) struct Totals {
+    by_verdict: [Sum; Verdict::ALL.len()],
+    /// The missing payments that have a request.
+    pub(crate) recordable: Sum,
+}
+
+impl Totals {
+    pub(crate) fn add(&mut self, comparison: &Comparison) {
+        let gateway_idr = comparison.gateway_idr.unwrap_or(0);
+        let ledger_idr = comparison.ledger_idr.filter(|_| comparison.verdict != Verdict::MissingInLedger);
+        self.by_verdict[comparison.verdict as usize].add(gateway_idr, ledger_idr.unwrap_or(0));
+        if comparison.request.is_some() {
+            self.recordable.add(gateway_idr, 0);
+        }
+    }
+
+    pub(crate) const fn with_verdict(&self, verdict: Verdict) -> Sum {
+        self.by_verdict[verdict as usize]
+    }
+
+    /// Counts the payments that do not match.
+    pub(crate) fn differences(&self) -> u64 {
+        self.by_verdict.iter().map(|sum| sum.payments).sum::<u64>() - self.with_verdict(Verdict::Matches).payments
+    }
+}

@@ -1,0 +1,128 @@
+//! Static pages, embedded in the program: the console on the admin port, and the verification page
+//! on the client port.
+//!
+//! The files hold no data, so they need no credentials. Each page keeps all of its files below its
+//! own prefix, so that a reverse proxy can publish `/verify/` alone. `make verify` checks the
+//! scripts with `biome.json` and `tsconfig.json` of this folder.
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::header::{self, HeaderName, HeaderValue};
+use hyper::{Response, StatusCode};
+use tonic::body::Body;
+
+/// Path below this folder, and content.
+type File = (&'static str, &'static str);
+
+macro_rules! files {
+    ($($path:literal),* $(,)?) => { &[$(($path, include_str!($path))),*] };
+}
+
+const SHARED: &[File] = files!["shared/base.css", "shared/dom.js", "shared/icon.svg", "shared/time.js"];
+const CONSOLE: &[File] = files![
+    "console/chart.js",
+    "console/cluster.js",
+    "console/console.css",
+    "console/feed.js",
+    "console/format.js",
+    "console/main.js",
+    "console/money.js",
+    "console/search.js",
+    "console/timeline.js",
+    "console/widgets.js",
+];
+const VERIFY: &[File] = files!["verify/check.js", "verify/main.js", "verify/text.js", "verify/verify.css"];
+
+const HTML: &str = "text/html; charset=utf-8";
+/// Trusted Types without a policy make the browser refuse every API that parses a string as markup.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+    connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
+    require-trusted-types-for 'script'; trusted-types 'none'";
+const PROTECTIONS: [(HeaderName, &str); 3] = [
+    (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
+    (header::X_FRAME_OPTIONS, "DENY"),
+    (header::REFERRER_POLICY, "no-referrer"),
+];
+
+pub(super) fn of_admin_port(path: &str) -> Option<Response<Body>> {
+    match path {
+        "/" | "/console" => Some(redirect("/console/")),
+        "/console/" => Some(protected(HTML, include_str!("console/index.html"))),
+        _ => asset(path.strip_prefix("/console/assets/")?, CONSOLE),
+    }
+}
+
+/// Any other text after `/verify/` is a serial code, which the page reads from its own address.
+pub(super) fn of_client_port(path: &str) -> Option<Response<Body>> {
+    if path == "/verify" {
+        return Some(redirect("/verify/"));
+    }
+    match path.strip_prefix("/verify/")?.split_once('/') {
+        Some(("assets", name)) => asset(name, VERIFY),
+        Some(("api", _)) => None,
+        _ => Some(protected(HTML, include_str!("verify/index.html"))),
+    }
+}
+
+fn asset(name: &str, own: &[File]) -> Option<Response<Body>> {
+    let (_, content) = own.iter().chain(SHARED).find(|(path, _)| *path == name)?;
+    let content_type = match name.rsplit_once('.')?.1 {
+        "css" => "text/css; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "svg" => "image/svg+xml",
+        _ => return None,
+    };
+    Some(protected(content_type, content))
+}
+
+/// Returns a response that no cache keeps and no browser takes for another type.
+pub(super) fn response(content_type: &str, body: Bytes) -> Response<Body> {
+    let mut response = Response::new(Body::new(Full::new(body)));
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, content_type.parse().expect("our own content types are valid header values"));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response
+}
+
+fn protected(content_type: &str, content: &'static str) -> Response<Body> {
+    let mut page = response(content_type, Bytes::from_static(content.as_bytes()));
+    page.headers_mut().extend(PROTECTIONS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    page
+}
+
+fn redirect(to: &'static str) -> Response<Body> {
+    let mut redirect = protected(HTML, "");
+    *redirect.status_mut() = StatusCode::FOUND;
+    redirect.headers_mut().insert(header::LOCATION, HeaderValue::from_static(to));
+    redirect
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_port_serves_only_its_own_page() {
+        for (name, _) in CONSOLE {
+            assert!(of_admin_port(&format!("/console/assets/{name}")).is_some(), "{name}");
+            assert!(of_client_port(&format!("/verify/assets/{name}")).is_none(), "{name}");
+        }
+        for path in ["/", "/console/", "/verifyx", "/verify/api/", "/verify/assets/../../console/", "/verify/assets/biome.json"]
+        {
+            assert!(of_client_port(path).is_none(), "{path}");
+        }
+        assert!(of_admin_port("/verify/").is_none() && of_admin_port("/console/api/none").is_none());
+    }
+
+    #[test]
+    fn every_response_forbids_framing_referrers_and_foreign_content() {
+        let pages = ["/", "/console/", "/console/assets/shared/icon.svg"].map(of_admin_port);
+        for page in pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(of_client_port)) {
+            let headers = page.unwrap().into_parts().0.headers;
+            assert!(headers["content-security-policy"].to_str().unwrap().starts_with("default-src 'none'; "));
+            let others = ["x-frame-options", "referrer-policy", "x-content-type-options"].map(|name| &headers[name]);
+            assert_eq!(others, ["DENY", "no-referrer", "nosniff"]);
+        }
+    }
+}
