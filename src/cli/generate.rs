@@ -5,11 +5,11 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{Args, CommandFactory as _, Subcommand};
+use clap::{Args, Subcommand};
 use clap_complete::Shell;
 use clap_mangen::Man;
 
-use super::Cli;
+use super::help;
 use super::output::{note, print};
 use crate::operations::exit::{Code, Failure};
 
@@ -106,12 +106,12 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
     match command {
         GenerateCommand::Completion { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Cli::command(), "stampede", &mut script);
+            clap_complete::generate(*shell, &mut help::command(), "stampede", &mut script);
             print(&String::from_utf8_lossy(&script));
         }
         GenerateCommand::Man(Folder { dir: None }) => print(&manual()?),
         GenerateCommand::Man(Folder { dir: Some(dir) }) => {
-            clap_mangen::generate_to(Cli::command(), dir).map_err(|error| cannot_write(dir, &error))?;
+            clap_mangen::generate_to(help::command(), dir).map_err(|error| cannot_write(dir, &error))?;
             note!("wrote the manual to {}", dir.display());
         }
         GenerateCommand::PrometheusRules(args) => print(&rules(args.runbooks.as_deref())),
@@ -131,7 +131,7 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
 
 fn manual() -> Result<String, Failure> {
     let mut page = Vec::new();
-    let made = Man::new(Cli::command()).render(&mut page);
+    let made = Man::new(help::command()).render(&mut page);
     made.map_err(|error| Failure::new(Code::Failed, format!("cannot render the manual: {error}"), "report this as a bug"))?;
     Ok(String::from_utf8_lossy(&page).into_owned())
 }

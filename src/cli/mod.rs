@@ -17,6 +17,7 @@ mod demo;
 mod diagnostics;
 mod generate;
 mod global;
+mod help;
 mod ledger;
 mod node;
 mod output;
@@ -33,37 +34,14 @@ use self::cluster::{drain, member, status, upgrade};
 use self::configuration::ConfigArgs;
 use self::diagnostics::{bundle, log_level, top};
 use self::global::Global;
+use self::help::examples;
 use self::ledger::{events, order, payment, reconcile, refund, report, serial_key, series, settings, stamp, webhook};
 use self::security::{cert, context, key};
 use crate::operations::exit::{Code, Failure};
 
-/// Summary for `--help` and the manual page. `docs/reference/cli.md` has the details.
-const EXIT_CODES: &str = "\
-Exit codes:
-   0  success
-   1  failed, or refused by the ledger
-   2  usage error
-   3  unreachable: nothing was sent
-   4  denied: the credentials are missing or invalid, or the role does not allow it
-   5  refused for safety
-   6  outcome unknown: safe to retry
-   7  not found
-   8  timed out
-   9  invalid configuration
-  10  unhealthy
-  11  degraded: the cluster works, but has lost a voter or cannot tolerate a failure
-  12  verification failed
-
-Exit codes of `stampede node`:
-  20  disk I/O failed
-  21  data on disk is corrupt
-  22  the data directory is locked, or belongs to another node, cluster or format
-  23  consensus stopped
-  24  removed from the cluster";
-
 #[derive(Debug, Parser)]
 #[command(name = "stampede", version = version::LINE, about = "Sell and issue serial-numbered electronic stamps")]
-#[command(propagate_version = true, after_long_help = EXIT_CODES)]
+#[command(propagate_version = true)]
 struct Cli {
     #[command(flatten)]
     global: Global,
@@ -74,14 +52,24 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run one node until SIGTERM or SIGINT
+    #[command(after_help = examples!(
+        "stampede node --config node.toml",
+        "stampede node --config shared.toml --config node.toml --set log.level=debug",
+    ))]
     Node(node::NodeArgs),
     /// Run a temporary three-node cluster on this machine until Ctrl-C
     Demo(demo::DemoArgs),
     /// Form a cluster from the configured members; run it once, against one node
+    #[command(after_help = examples!("stampede init --name stamps --admin node-1:7703 --wait"))]
     Init(cluster::InitArgs),
     /// Show each node's view of itself and the cluster
+    #[command(after_help = examples!(
+        "stampede status --admin node-1:7703,node-2:7703,node-3:7703",
+        "stampede status --watch",
+    ))]
     Status(status::StatusArgs),
     /// Check that the cluster works and can tolerate a failure; the exit code gives the verdict
+    #[command(after_help = examples!("stampede health --wait --timeout 2m"))]
     Health(status::HealthArgs),
     /// Show live statistics for all nodes, full screen on a terminal and as lines otherwise
     Top(top::TopArgs),
@@ -90,6 +78,7 @@ enum Command {
     Leader(cluster::LeaderCommand),
     /// Prepare a node to be stopped: divert new calls, transfer leadership and finish calls in
     /// flight
+    #[command(after_help = examples!("stampede drain 2 --admin node-1:7703,node-2:7703,node-3:7703"))]
     Drain(drain::NodeArg),
     /// Return a drained node to service; a restart does the same
     Undrain(drain::NodeArg),
@@ -102,7 +91,7 @@ enum Command {
     /// Place, pay, show, list, cancel and void orders
     #[command(subcommand)]
     Order(order::OrderCommand),
-    /// Show and list payments and their outcomes
+    /// Show, list, reverse and correct payments
     #[command(subcommand)]
     Payment(payment::PaymentCommand),
     /// Put stamps on documents, look them up and verify them
@@ -120,8 +109,13 @@ enum Command {
     /// Compare a gateway's statement with the ledger, and record the payments that it lacks
     ///
     /// Lists what differs, and exits with 12 if anything does. It changes nothing without --apply.
+    #[command(after_help = examples!(
+        "stampede reconcile october.xlsx --gateway midtrans",
+        "stampede reconcile october.xlsx --gateway midtrans --apply",
+    ))]
     Reconcile(reconcile::ReconcileArgs),
     /// Sum the payments by day and gateway: received, kept, due back and refunded
+    #[command(after_help = examples!("stampede report --from 2026-10-01 --until 2026-11-01 --zone WIB -o csv"))]
     Report(report::ReportArgs),
     /// Follow the ledger's events, one JSON object per line, until Ctrl-C
     Events(events::EventsArgs),
@@ -183,7 +177,7 @@ impl Command {
 #[must_use]
 pub fn run() -> ExitCode {
     // clap reports usage errors itself, and exits with 2.
-    let cli = Cli::parse();
+    let cli = Cli::try_parse().unwrap_or_else(|error| help::exit(&error));
     // A ledger keeps hundreds of files open, and the usual soft limit is 1,024. If this fails, the
     // limit stays as it is.
     let _ = rlimit::increase_nofile_limit(u64::MAX);
@@ -284,14 +278,6 @@ mod tests {
                 };
                 assert!(error(typed).is_none(), "{name}");
             }
-        }
-    }
-
-    #[test]
-    fn help_lists_every_exit_code() {
-        for code in Code::ALL {
-            let is_told = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
-            assert!(is_told, "{code:?}");
         }
     }
 }

@@ -7,6 +7,7 @@ mod support;
 mod cli_exit_codes;
 mod cluster_config;
 mod generated;
+mod help;
 mod monitoring;
 mod release;
 mod skips;

@@ -12,6 +12,7 @@ use serde_json::json;
 pub(super) use self::export::stream_records;
 use super::connection::Call;
 use super::{Global, output};
+use crate::cli::help::examples;
 use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::GetStatusRequest;
@@ -24,6 +25,7 @@ pub(super) enum AuditCommand {
     ///
     /// Writes one JSON object per line for each log entry, with all of its commands and their
     /// outcomes, including refusals.
+    #[command(after_help = examples!("stampede audit export audit.jsonl"))]
     Export {
         /// File to create, or to append to if it exists
         file: PathBuf,
@@ -48,6 +50,7 @@ pub(super) enum AuditCommand {
     /// that do not add up. Exits with 12 on any finding. A file whose last lines were removed is
     /// still consistent: only --known-head detects that. Another order of keys, spacing or line
     /// ending is not an edit.
+    #[command(after_help = examples!("stampede audit verify audit.jsonl"))]
     Verify {
         /// File written by `audit export`
         file: PathBuf,

@@ -15,6 +15,7 @@ use serde_json::json;
 
 use super::output::note;
 use super::{Global, output};
+use crate::cli::help::examples;
 use crate::cli::output::progress::Progress;
 use crate::cli::values;
 use crate::input;
@@ -33,6 +34,10 @@ pub(super) enum BackupCommand {
     /// The backup contains every write that was acknowledged before the command started. It does
     /// not contain the serial key or the gateway secrets: keep those elsewhere. If the command is
     /// interrupted, run it again. --timeout limits only the search for a node.
+    #[command(after_help = examples!(
+        "stampede backup create /var/backups/stampede",
+        "stampede backup create s3://backups/stampede --max-rate 50MB",
+    ))]
     Create(create::CreateArgs),
     /// List the backups in a target, oldest first
     List(TargetArg),
@@ -45,12 +50,14 @@ pub(super) enum BackupCommand {
     ///
     /// Before it removes a backup, it verifies the newest ones until one passes, and keeps that one
     /// too. The files of a backup in progress are kept.
+    #[command(after_help = examples!("stampede backup prune /var/backups/stampede --keep-last 7 --keep-within 30d"))]
     Prune(PruneArgs),
     /// Make the first data directory of a new cluster from a backup and the archived records
     ///
     /// Run it for one node, with that node's configuration. Then start all members, and run
     /// `stampede init` on that node. Writes after the restore point are lost, so every series is
     /// sealed unless it has a --floor. If the command is interrupted, run it again.
+    #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
 }
 

@@ -13,6 +13,7 @@ use tonic::Status;
 use super::Global;
 use super::connection::{self, Call, Servers};
 use super::output::{self, note};
+use crate::cli::help::examples;
 use crate::limits::HEALTH_POLL_INTERVAL;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -35,6 +36,10 @@ pub(super) enum LeaderCommand {
     /// Show which node is the leader
     Show,
     /// Transfer leadership to another node, and wait until the transfer is complete
+    #[command(after_help = examples!(
+        "stampede leader transfer",
+        "stampede leader transfer --to 2",
+    ))]
     Transfer {
         /// Id of the new leader; defaults to the most up-to-date member
         #[arg(long)]

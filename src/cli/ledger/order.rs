@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::{list, payment, void};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record, note, rupiah};
 use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
@@ -22,16 +23,27 @@ use crate::proto::v1::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum OrderCommand {
     /// Place an order, which reserves stamps until it is paid or expires
+    #[command(after_help = examples!("stampede order place --series CPN --quantity 2 --account shop.buyer-1"))]
     Place(PlaceArgs),
     /// Record the payment for an order, which issues its stamps
     ///
     /// Repeating the command, at any time, never records a second payment. A payment that cannot
     /// issue stamps (a second payment, a wrong amount, a cancelled order) is recorded as a refund
     /// due: see `stampede refund list`.
+    #[command(after_help = examples!(
+        "stampede order pay 0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d --gateway manual",
+        "stampede order pay 0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d \\",
+        "    --gateway xendit --payment-id inv-1 --amount-idr 20000",
+    ))]
     Pay(PayArgs),
     /// List orders by id as of one moment, optionally filtered
+    #[command(after_help = examples!(
+        "stampede order list --state awaiting-payment --limit 20",
+        "stampede order list --account shop.buyer-1 --from 2026-10-01 -o csv",
+    ))]
     List(list::OrdersArgs),
     /// Show an order's state, price and stamp codes, and every payment that names it
+    #[command(after_help = examples!("stampede order get 0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d"))]
     Get(GetArgs),
     /// Cancel an unpaid order and release its stamps
     Cancel {
@@ -43,6 +55,7 @@ pub(crate) enum OrderCommand {
     /// Only a whole order can be voided, and only within the policy's void window (`stampede
     /// settings get`). Its serial numbers become permanently void. The policy sets the share that
     /// is refunded, which then appears in `stampede refund list`.
+    #[command(after_help = examples!("stampede order void 0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d --dry-run"))]
     Void(void::VoidArgs),
 }
 

@@ -13,6 +13,7 @@ use super::order::describe_receipt;
 use super::payment::{PaymentArgs, reason};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output::pages::{self, Page, page_size};
 use crate::cli::output::{self, Format, Record, counted, note, rupiah};
 use crate::cli::values::PeriodArgs;
@@ -35,11 +36,16 @@ pub(crate) enum RefundCommand {
     /// Before refunding a payment whose order does not exist, confirm the payment and its amount in
     /// the gateway's books. A signed notification can be altered to name such an order, although no
     /// money was received for it.
+    #[command(after_help = examples!("stampede refund list -o csv"))]
     List(ListArgs),
     /// Record that a refund was paid out, so that it is no longer due
     ///
     /// This moves no money: pay the refund out first. Repeating the command changes nothing. With a
     /// different reference it is refused, because the refund may have been paid twice.
+    #[command(after_help = examples!(
+        "stampede refund settle xendit/inv-1 --amount-idr 20000 --reference TRF-001",
+        "stampede refund settle --file payouts.csv",
+    ))]
     Settle(SettleArgs),
 }
 

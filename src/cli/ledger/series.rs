@@ -8,6 +8,7 @@ use serde_json::json;
 use super::order::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output;
 use crate::cli::values;
 use crate::domain::FeatureLevel;
@@ -22,6 +23,7 @@ use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeries
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {
     /// Open a series of serial numbers to sell stamps from; repeating the command changes nothing
+    #[command(after_help = examples!("stampede series open CPN --capacity 1000000 --payment-window 2h"))]
     Open(OpenArgs),
     /// List all series with their issued, voided, skipped, reserved and free stamps
     List,

@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::order::{describe_receipt, short_name};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
@@ -25,6 +26,7 @@ pub(crate) enum StampCommand {
     /// Put an unused stamp of an order or an account on a document; the same document always gets
     /// the same stamp
     #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
+    #[command(after_help = examples!("stampede stamp apply --account shop.buyer-1 --file contract.pdf"))]
     Apply {
         /// Order id, as printed by `order place`
         #[arg(required_unless_present = "account")]
@@ -55,6 +57,7 @@ pub(crate) enum StampCommand {
     /// Distinguishes mistyped, forged, unknown, issued, stamped and voided codes, and those in the
     /// gap of a restore. Exits with 12 unless the stamp is issued or stamped or, given a document,
     /// unless it is on that document.
+    #[command(after_help = examples!("stampede stamp verify A240003NQK8NEQPGMF990V --file contract.pdf"))]
     Verify {
         #[command(flatten)]
         code: TypedCode,

@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::{parse_host, parse_name, parse_role};
+use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record, note};
 use crate::cli::values;
 use crate::clock;
@@ -27,6 +28,7 @@ pub(crate) enum CertCommand {
     /// Create a cluster's certificate authority: ca.crt and ca.key
     ///
     /// ca.key can issue any role, so keep it off the nodes.
+    #[command(after_help = examples!("stampede cert create-ca stamps"))]
     CreateCa {
         /// Name of the cluster in all its certificates
         #[arg(value_parser = parse_name)]
@@ -39,6 +41,7 @@ pub(crate) enum CertCommand {
         valid_for: Duration,
     },
     /// Create a folder for each node, named after its host, to use as its security.tls_dir
+    #[command(after_help = examples!("stampede cert create-node node-1,node-2,node-3"))]
     CreateNode {
         /// DNS name or IP address at which clients reach a node
         #[arg(required = true, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
@@ -50,6 +53,7 @@ pub(crate) enum CertCommand {
         issue: IssueArgs,
     },
     /// Create the folder ROLE-NAME for a client, to use as its --tls-dir
+    #[command(after_help = examples!("stampede cert create-client operator on-call"))]
     CreateClient {
         /// portal, gateway, verifier, clerk, auditor, operator or admin
         #[arg(value_parser = parse_role)]

@@ -13,6 +13,7 @@ use serde_json::json;
 use super::{parse_host, parse_name};
 use crate::cli::connection::addresses::{ADMIN, SERVER, WEBHOOK};
 use crate::cli::connection::credentials::Credentials;
+use crate::cli::help::examples;
 use crate::cli::{Global, output};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
@@ -27,6 +28,10 @@ pub(crate) enum ContextCommand {
     /// Save --server, --admin, --tls-dir and --api-key-file under a name; the first becomes current
     ///
     /// An existing context keeps the values that are not given. An empty path removes one.
+    #[command(after_help = examples!(
+        "stampede context set production --hosts node-1,node-2,node-3 \\",
+        "    --tls-dir certs/operator-on-call",
+    ))]
     Set {
         /// Name of the context
         #[arg(value_parser = parse_name)]

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::{parse_name, parse_role};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output::{self, Record};
 use crate::domain::Role;
 use crate::input;
@@ -23,6 +24,7 @@ use crate::transport::security::api_key::{self, SecretKey};
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {
     /// Create an API key and show it, this once; the cluster stores only its hash
+    #[command(after_help = examples!("stampede key create portal shop --file shop.key"))]
     Create {
         /// portal, gateway, verifier, clerk, auditor, operator or admin
         #[arg(value_parser = parse_role)]

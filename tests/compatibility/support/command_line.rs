@@ -26,6 +26,7 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
     let (mut accepted, mut required, mut visited) = (Facts::new(), Facts::new(), Facts::new());
     let mut pending: Vec<String> = released_commands.iter().cloned().collect();
     pending.extend(hidden.iter().chain(&[""]).map(|&command| command.to_owned()));
+    let globals = arguments(&String::from_utf8_lossy(&ask_for_help(program, "", &[]).stdout));
     while let Some(command) = pending.pop() {
         if !visited.insert(command.clone()) {
             continue;
@@ -36,7 +37,9 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
             continue;
         }
         let fact = |argument: String| format!("{command}: {argument}").trim_end().to_owned();
-        accepted.extend([String::new()].into_iter().chain(arguments(&help)).map(fact));
+        let shown = arguments(&help);
+        let hidden = hidden_globals(program, &command, &shown, &globals);
+        accepted.extend([String::new()].into_iter().chain(shown).chain(hidden).map(fact));
         required.extend(required_arguments(&help).into_iter().map(fact));
         pending.extend(subcommands(&help).map(|name| format!("{command} {name}").trim_start().to_owned()));
     }
@@ -49,6 +52,15 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
 
     contract::check_with(ACCEPTED, &accepted, |fact| accepted.contains(fact) || parser_accepts(program, fact));
     contract::record(REQUIRED, &required);
+}
+
+/// The facts about those options of the program that a command accepts without showing them.
+fn hidden_globals(program: &str, command: &str, shown: &[String], globals: &[String]) -> Vec<String> {
+    let flag_of = |fact: &str| fact.split([' ', '=']).next().unwrap().to_owned();
+    let flags = globals.iter().filter(|fact| fact.ends_with(" VALUE") && !shown.contains(fact));
+    let accepted: Vec<String> =
+        flags.filter(|fact| parser_accepts(program, &format!("{command}: {fact}"))).map(|fact| flag_of(fact)).collect();
+    globals.iter().filter(|fact| accepted.contains(&flag_of(fact))).cloned().collect()
 }
 
 fn split(fact: &str) -> (&str, &str) {
@@ -82,19 +94,18 @@ fn parser_accepts(program: &str, fact: &str) -> bool {
     }
 }
 
-/// The lines under a heading, up to the next one.
-fn section<'a>(help: &'a str, heading: &'a str) -> impl Iterator<Item = &'a str> {
-    let lines = help.lines().skip_while(move |line| *line != heading).skip(1);
-    lines.take_while(|line| line.is_empty() || line.starts_with(' '))
-}
-
 fn indent(line: &str) -> usize {
     line.len() - line.trim_start().len()
 }
 
+/// The rows that start with a name, under any heading but that of the examples.
 fn subcommands(help: &str) -> impl Iterator<Item = &str> {
-    let rows = section(help, "Commands:").filter(|line| indent(line) == 2);
-    rows.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help")
+    let lists = help.split("\n\n").skip_while(|block| !block.starts_with("Usage:"));
+    let lists =
+        lists.filter(|block| block.lines().next().is_some_and(|heading| heading.ends_with(':') && heading != "Examples:"));
+    let rows = lists.flat_map(str::lines).filter(|line| indent(line) == 2);
+    let names = rows.filter_map(|line| line.split_whitespace().next());
+    names.filter(|name| name.starts_with(|c: char| c.is_ascii_lowercase()) && *name != "help")
 }
 
 /// The facts about every flag and positional argument of one command.
@@ -104,7 +115,7 @@ fn arguments(help: &str) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     let mut positionals = 0;
     let mut is_in_value_list = false;
-    for line in help.lines().skip_while(|line| !line.starts_with("Usage:")) {
+    for line in help.lines().skip_while(|line| !line.starts_with("Usage:")).take_while(|line| *line != "Examples:") {
         let text = line.trim();
         let is_flag = matches!(indent(line), 2 | 6) && text.starts_with('-');
         let is_positional = indent(line) == 2 && text.starts_with(['<', '[']);
@@ -147,7 +158,10 @@ fn note<'a>(text: &'a str, label: &str) -> Option<&'a str> {
 
 /// What the usage line shows outside square brackets.
 fn required_arguments(help: &str) -> Vec<String> {
-    let usage = help.lines().find_map(|line| line.strip_prefix("Usage:")).expect("the help has a usage line");
+    let (_, usage) = help.split_once("Usage:").expect("the help has a usage line");
+    // A long one continues on lines that are indented further than an alternative usage.
+    let usage = usage.replace("\n         ", " ");
+    let usage = usage.lines().next().unwrap();
     let mut required: Vec<String> = Vec::new();
     let (mut positionals, mut follows_flag) = (0, false);
     for word in usage_words(usage) {
@@ -189,7 +203,8 @@ Options:
     let spacious = "\
 Apply it.
 
-Usage: tool apply [OPTIONS] --to <TARGET> <--file <PATH>|--hash <DIGEST>> <ORDER>
+Usage: tool apply [OPTIONS] --to <TARGET>
+         <--file <PATH>|--hash <DIGEST>> <ORDER>
 
 Arguments:
   <ORDER>
@@ -216,4 +231,26 @@ Output:
     }
     assert!(implies("apply: --file", "apply: --file|--hash"));
     assert!(!implies("apply: --file|--hash", "apply: --file"));
+}
+
+#[test]
+fn commands_are_found_under_any_heading() {
+    let help = "\
+Usage: tool <COMMAND>
+
+Sales:
+  order  Place
+         orders
+  help   Explain
+
+Finance:
+  refund  List refunds
+
+Options:
+  -h, --help  Print help
+
+Examples:
+  tool order
+";
+    assert_eq!(subcommands(help).collect::<Vec<_>>(), ["order", "refund"]);
 }

@@ -15,6 +15,7 @@ use tonic::{Request, Response, Status};
 
 use crate::cli::Global;
 use crate::cli::connection::{Attempt, Call, Servers};
+use crate::cli::help::examples;
 use crate::cli::output::{self, Record, note};
 use crate::cli::values;
 use crate::operations::exit::{Code, Failure};
@@ -43,6 +44,10 @@ pub(crate) enum MemberCommand {
     ///
     /// Waits for the new node to join and catch up, then swaps the two in one membership change. If
     /// the command is interrupted, run it again to resume.
+    #[command(after_help = examples!(
+        "stampede member replace 3 --with node-4:7701 --dry-run",
+        "stampede member replace 3 --with node-4:7701 --confirm stamps",
+    ))]
     Replace(replace::ReplaceArgs),
     /// Change the addresses of one member, or with --offline those of all members
     ///

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::list;
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
@@ -19,6 +20,7 @@ use crate::reconciliation::sums::withdrawn_idr;
 #[derive(Debug, Subcommand)]
 pub(crate) enum PaymentCommand {
     /// Show a payment, its order, and whether it issued stamps or why a refund is due
+    #[command(after_help = examples!("stampede payment get xendit/inv-1"))]
     Get(PaymentArgs),
     /// List payments and their outcomes by gateway and id as of one moment, optionally filtered
     List(list::PaymentsArgs),
@@ -26,11 +28,13 @@ pub(crate) enum PaymentCommand {
     ///
     /// The money first pays the payment's refund, if one is due. The rest voids unused stamps, or
     /// is a loss if they are used. A reversal cannot be undone.
+    #[command(after_help = examples!("stampede payment reverse xendit/inv-1 --kind chargeback --reference dispute-7"))]
     Reverse(reverse::ReverseArgs),
     /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
     ///
     /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
     /// that it issued are voided. After a corrected settlement the refund is due again.
+    #[command(after_help = examples!("stampede payment correct manual/receipt-1 --reason wrong-order"))]
     Correct(correct::CorrectArgs),
 }
 

@@ -87,7 +87,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
 
     let (recordable, mut open) = (totals.recordable, totals.differences());
-    let mut next = "docs/reconciliation.md says what to do for each";
+    let mut next = "docs/finance/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
         let question =
             format!("Record {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
@@ -96,7 +96,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         }
         open -= apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0)).await?;
     } else if recordable.payments > 0 {
-        next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
+        next = "--apply records the missing payments that have no problem; docs/finance/reconciliation.md explains the others";
     }
     if open == 0 {
         Ok(())
