@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::domain::{FeatureLevel, LevelTooLow};
+use crate::input::endpoint;
 use crate::limits;
 use crate::proto::storage::MemberNode;
 use crate::storage::cluster::ClusterRefusal;
@@ -314,7 +315,9 @@ pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<
     let (old, new) = (addresses(members), addresses(&after));
     // Only changed addresses are checked: a replacement may share those of the node it replaces.
     for (slot, (_, address)) in new.iter().enumerate().filter(|(slot, new)| **new != old[*slot]) {
-        if let Some((_, (node_id, _))) = new.iter().enumerate().find(|(other, (_, used))| *other != slot && used == address) {
+        if let Some((_, (node_id, _))) =
+            new.iter().enumerate().find(|(other, (_, used))| *other != slot && endpoint::is_same(used, address))
+        {
             return Err(MemberError::AddressInUse { address: address.clone(), node_id: *node_id });
         }
     }

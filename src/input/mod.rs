@@ -3,6 +3,7 @@
 //! This file handles plain text, for files, flags and variables alike. Nothing in the layer prints
 //! or knows a command: an error says what is wanted, and the caller adds where the value came from.
 
+pub(crate) mod endpoint;
 pub(crate) mod gateway;
 pub(crate) mod metrics_page;
 pub(crate) mod notifications;

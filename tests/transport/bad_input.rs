@@ -151,6 +151,8 @@ async fn bad_input_names_field_and_limit_and_changes_nothing() {
         assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"));
         let bad = status.get_details_bad_request().expect("a BadRequest").field_violations;
         assert_eq!(bad.iter().map(|bad| bad.field.as_str()).collect::<Vec<_>>(), [field]);
+        assert_eq!(format!("{field} {}", bad[0].description), status.message());
+        assert!(!bad[0].description.starts_with(field), "{}", status.message());
     }
     let after = node.status_when(|_| true).await;
     assert_eq!((after.last_log_index, after.digest), (before.last_log_index, before.digest));

@@ -146,7 +146,9 @@ async fn invalid_membership_changes_are_refused() {
         code_and_reason(client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await).1,
         "INVALID_FIELD"
     );
-    for (to_node_id, who) in [(1, "leads already"), (2, "has no vote"), (9, "is no member")] {
+    let unchanged = node.admin.transfer_leader(TransferLeaderRequest { to_node_id: 1 }).await.unwrap();
+    assert_eq!(unchanged.into_inner().leader_id, 1);
+    for (to_node_id, who) in [(2, "has no vote"), (9, "is no member")] {
         let refused = code_and_reason(node.admin.transfer_leader(TransferLeaderRequest { to_node_id }).await);
         assert_eq!(refused, (Code::FailedPrecondition, "NOT_ELIGIBLE".to_owned()), "{who}");
     }

@@ -41,7 +41,8 @@ pub(super) enum LeaderCommand {
         "stampede leader transfer --to 2",
     ))]
     Transfer {
-        /// Id of the new leader; defaults to the most up-to-date member
+        /// Id of the new leader; defaults to the most up-to-date member. Naming the leader changes
+        /// nothing
         #[arg(long)]
         to: Option<u64>,
     },

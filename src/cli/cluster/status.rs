@@ -8,6 +8,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::cli::Global;
+use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
 use crate::cli::ledger::order::short_name;
 use crate::cli::output::{self, Record, note};
@@ -144,7 +145,9 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
         match status {
             Ok(status) => rows.push(describe(address, &status, leader)),
             Err(failure) => {
-                rows.push(unreachable_row(address, diagnosis::silent_node(&statuses, address, silent)));
+                let configured = statuses.iter().flat_map(|status| &status.admin_addresses).map(|known| known.address.as_str());
+                let as_configured = recognize(address, configured).await.first().copied().unwrap_or(address);
+                rows.push(unreachable_row(address, diagnosis::silent_node(&statuses, as_configured, silent)));
                 errors.push((address.clone(), failure));
             }
         }

@@ -7,6 +7,7 @@
 pub(super) mod addresses;
 mod advice;
 pub(super) mod credentials;
+pub(super) mod resolve;
 
 use std::time::Duration;
 
@@ -263,15 +264,8 @@ fn effect_of(status: &Status) -> Effect {
 
 pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     let reason = reason_of(status);
-    let fields: Vec<String> = status
-        .get_details_bad_request()
-        .map(|bad| bad.field_violations.into_iter().map(|violation| format!("{} {}", violation.field, violation.description)))
-        .into_iter()
-        .flatten()
-        .collect();
-    let told = if fields.is_empty() { status.message().to_owned() } else { fields.join("; ") };
-    let message =
-        if reason.is_empty() { format!("{}: {told}", call.action) } else { format!("{}: {told} ({reason})", call.action) };
+    let message = format!("{}: {}", call.action, status.message());
+    let message = if reason.is_empty() { message } else { format!("{message} ({reason})") };
     let (code, next) = advice(&reason, status.code());
     Failure::new(code, message, next)
 }

@@ -49,7 +49,9 @@ where
         let plan = self.plan_addresses(&[to], deadline).await?;
         // A node of level 0 that lags behind the change would ban the moved node. The plan has
         // applied all earlier entries, so this level is current.
-        self.level().require(FeatureLevel::ONE)?;
+        if !plan.moved.is_empty() {
+            self.level().require(FeatureLevel::ONE)?;
+        }
         let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
         let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
         if new.peer_address != old.peer_address {

@@ -56,7 +56,7 @@ where
     }
 
     /// Transfers leadership to `to`, or to the most up-to-date voter. Returns the new leader once
-    /// it has taken over.
+    /// it has taken over, or at once if `to` is this node and it leads.
     ///
     /// # Errors
     /// See [`TransferError`].
@@ -65,6 +65,9 @@ where
         let deadline = TypeConfig::<RT>::now() + within;
         let leadership = self.leadership();
         let Some(term) = leadership.my_term() else { return Err(TransferError::NotLeader { leader: leadership.leader() }) };
+        if to == Some(me) {
+            return Ok(me);
+        }
         let target = self.wait_for_caught_up_voter(to, deadline).await?;
         let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| TransferError::Stopped(fatal.to_string());
         self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
@@ -99,14 +102,13 @@ where
         to: Option<u64>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<u64, TransferError> {
-        let me = self.inner.settings.node_id;
         loop {
             let status = self.status();
             if !status.leads() {
                 return Err(TransferError::NotLeader { leader: status.leader });
             }
             if let Some(to) = to
-                && (to == me || !status.members.iter().any(|member| member.node_id == to && member.voter))
+                && !status.members.iter().any(|member| member.node_id == to && member.voter)
             {
                 return Err(TransferError::NotEligible(to));
             }

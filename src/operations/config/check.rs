@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
 use super::{Config, ConfigError, Gateways};
+use crate::input::endpoint;
 use crate::limits::MEMBERS_MAX;
 use crate::transport::security::TlsMode;
 
@@ -165,7 +166,7 @@ pub(super) fn port_mismatches(config: &Config) -> Vec<PortMismatch> {
     let mut mismatches = Vec::new();
     for (name, listens, listed, advertised, is_needed) in listeners {
         let Some((host, port)) = listed.rsplit_once(':') else { continue };
-        if port.parse() == Ok(listens.port()) || advertised == listed {
+        if port.parse() == Ok(listens.port()) || endpoint::is_same(advertised, listed) {
             continue;
         }
         let is_same_host = host.trim_matches(['[', ']']).parse() == Ok(listens.ip())

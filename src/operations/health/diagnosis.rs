@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::input::endpoint;
 use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::{GetStatusResponse, Member, Problem};
 use crate::transport::peers::Cause;
@@ -45,13 +46,12 @@ pub(crate) fn silent_node(answers: &[GetStatusResponse], address: &str, silent: 
     let absent: Vec<&Member> = members.iter().filter(|member| !responds(answers, member.node_id)).collect();
     let mut configured = answers.iter().flat_map(|status| &status.admin_addresses);
     let is_absent = |node_id| absent.iter().any(|member| member.node_id == node_id);
-    if let Some(known) = configured.find(|known| known.address == address && is_absent(known.node_id)) {
+    if let Some(known) = configured.find(|known| endpoint::is_same(&known.address, address) && is_absent(known.node_id)) {
         return Some(known.node_id);
     }
     // A node that joined with a token is in no configuration. Guess only among those that are down.
     let is_down = |member: &&&Member| cause_at(answers, member.node_id).is_some();
-    let host = |address: &str| address.rsplit_once(':').map(|(host, _)| host.to_ascii_lowercase());
-    let on_host: Vec<&Member> = members.iter().filter(|member| host(&member.peer_address) == host(address)).collect();
+    let on_host: Vec<&Member> = members.iter().filter(|member| endpoint::is_same_host(&member.peer_address, address)).collect();
     let candidates = if on_host.len() == 1 { &on_host } else { &absent };
     let is_only_one = on_host.len() == 1 || absent.len() == 1 && silent == 1;
     candidates.iter().find(is_down).map(|member| member.node_id).filter(|node_id| is_only_one && is_absent(*node_id))
@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn silent_address_gets_an_id_only_on_evidence() {
         let admin_addresses = vec![AdminAddress { node_id: 3, address: "a:3".to_owned() }];
-        assert_eq!(silent_node(&[GetStatusResponse { admin_addresses, ..node(1, &[]) }], "a:3", 2), Some(3));
+        assert_eq!(silent_node(&[GetStatusResponse { admin_addresses, ..node(1, &[]) }], "A.:3", 2), Some(3));
         let two_down = [node(1, &[("refused", 2), ("timeout", 3)])];
         assert_eq!((silent_node(&two_down, "host-2:7703", 2), silent_node(&two_down, "a:2", 2)), (Some(2), None));
         assert_eq!(silent_node(&[node(1, &[("refused", 3)]), node(2, &[])], "a:3", 1), Some(3));

@@ -330,7 +330,9 @@ impl Failure {
         if let Some(field) = &self.field
             && self.reason == Reason::InvalidField
         {
-            details.add_bad_request_violation(field, &self.message);
+            // The violation names the field itself, and clients print the two together.
+            let limit = self.message.strip_prefix(field.as_str()).map_or(self.message.as_str(), str::trim_start);
+            details.add_bad_request_violation(field, limit);
         }
         Status::with_error_details(self.reason.code(), self.message, details)
     }

@@ -5,6 +5,7 @@ mod clerk;
 mod commands;
 mod diagnostics;
 mod finance;
+mod operators;
 mod people;
 mod reconcile;
 mod workbooks;

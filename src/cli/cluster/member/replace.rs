@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::plan::{self, Confirmation, NodeOrAddress};
 use super::{call_leader, create_token, list};
 use crate::cli::Global;
+use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
 use crate::cli::output::{self, note};
 use crate::cli::values;
@@ -37,13 +38,20 @@ pub(crate) struct ReplaceArgs {
 pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failure> {
     let (servers, deadline) = (global.admins(), Instant::now() + args.wait);
     let members = list(&servers).await?;
-    let found = new_member(&members, args);
+    let found = new_member(&members, args).await;
     if found.is_none() && !is_member(&members, args.old) {
         let message = format!("node {} is not a member, and neither is {}", args.old, describe_target(&args.with));
         return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
     }
     if args.confirmation.dry_run {
         return print_dry_run(global, &servers, args, &members, found).await;
+    }
+    // What is done needs no confirmation, but a wrong one is still refused below.
+    if let Some(new) = found.filter(|_| args.confirmation.confirm.is_none() && !is_member(&members, args.old))
+        && let Some(done) = swap(&servers, args.old, new.node_id, true).await?.filter(|plan| plan.was_done)
+    {
+        output::print_record(global.output, plan::record(new.node_id, Some(&done), false));
+        return Ok(());
     }
     note!(
         "replacing node {} with {}: {}",
@@ -78,11 +86,15 @@ fn is_member(members: &ListMembersResponse, node_id: u64) -> bool {
 
 /// Finds the new member. An address matches the newest member there, and may be the old member's
 /// address: a node that lost its disk rejoins under a new id.
-fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Option<&'a Member> {
+async fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Option<&'a Member> {
     let others = members.members.iter().filter(|member| member.node_id != args.old);
+    let addresses = match &args.with {
+        NodeOrAddress::Node(_) => Vec::new(),
+        NodeOrAddress::PeerAddress(typed) => recognize(typed, others.clone().map(|member| member.peer_address.as_str())).await,
+    };
     let fits = |member: &&Member| match &args.with {
         NodeOrAddress::Node(id) => member.node_id == *id,
-        NodeOrAddress::PeerAddress(address) => member.peer_address == *address,
+        NodeOrAddress::PeerAddress(_) => addresses.contains(&member.peer_address.as_str()),
     };
     others.filter(fits).max_by_key(|member| member.node_id)
 }
@@ -101,7 +113,7 @@ async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant)
          --config FILE --join {token}"
     ));
     loop {
-        if let Some(new) = new_member(&list(servers).await?, args) {
+        if let Some(new) = new_member(&list(servers).await?, args).await {
             return Ok(new.node_id);
         }
         pause(deadline, args, || format!("{} has not joined within {}", describe_target(&args.with), wait_limit(args))).await?;
