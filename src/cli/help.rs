@@ -225,8 +225,8 @@ mod tests {
     #[test]
     fn help_lists_every_exit_code() {
         for code in Code::ALL {
-            let is_told = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
-            assert!(is_told, "{code:?}");
+            let is_listed = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
+            assert!(is_listed, "{code:?}");
         }
     }
 }

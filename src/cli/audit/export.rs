@@ -91,8 +91,8 @@ pub(crate) async fn stream_records(
         match consume_stream(global, &mut records, &mut next, &progress, &mut take).await? {
             StreamEnd::Complete => break,
             StreamEnd::Interrupted(_) if next > before => {}
-            StreamEnd::Interrupted(told) => {
-                let message = format!("exporting the audit records: interrupted at log index {next}: {told}");
+            StreamEnd::Interrupted(cause) => {
+                let message = format!("exporting the audit records: interrupted at log index {next}: {cause}");
                 return Err(Failure::new(Code::TimedOut, message, "run the command again: it resumes where it stopped"));
             }
         }

@@ -36,8 +36,8 @@ async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failur
     let status = status.await?;
     let call = Call::read("reading the digests");
     let all = ListDigestsRequest { from_index: 0 };
-    let told = servers.call(&call, async |to| Client::new(to.channel()).list_digests(to.request(all)).await).await?;
-    let digests = told.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
+    let listed = servers.call(&call, async |to| Client::new(to.channel()).list_digests(to.request(all)).await).await?;
+    let digests = listed.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
     Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests })
 }
 

@@ -97,16 +97,16 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
         let look = poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
-        let judged = look.verdict();
-        let is_good = match &judged {
+        let verdict = look.verdict();
+        let is_good = match &verdict {
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
-        let waits = args.wait && !judged.as_ref().is_err_and(|failure| failure.code == Code::Denied);
+        let waits = args.wait && !verdict.as_ref().is_err_and(|failure| failure.code == Code::Denied);
         if is_good || !waits || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
-            output::print_record(global.output, verdict_record(&look, &judged));
+            output::print_record(global.output, verdict_record(&look, &verdict));
             look.print_problems();
-            return match judged {
+            return match verdict {
                 Err(failure) if !is_good && waits => Err(Failure::new(
                     Code::TimedOut,
                     format!("not healthy within {}: {}", humantime::format_duration(global.timeout), failure.message),
@@ -120,12 +120,12 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     }
 }
 
-fn verdict_record(look: &ClusterPoll, judged: &Result<(), Failure>) -> Record {
+fn verdict_record(look: &ClusterPoll, verdict: &Result<(), Failure>) -> Record {
     let voters = voters(&look.statuses).len();
     let leader = look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
-        ("verdict", json!(verdict_word(judged))),
-        ("reason", json!(judged.as_ref().err().map(|failure| &failure.message))),
+        ("verdict", json!(verdict_word(verdict))),
+        ("reason", json!(verdict.as_ref().err().map(|failure| &failure.message))),
         ("leader", json!(leader)),
         ("voters", json!(voters)),
         ("asked", json!(look.statuses.len() + look.errors.len())),
@@ -135,13 +135,13 @@ fn verdict_record(look: &ClusterPoll, judged: &Result<(), Failure>) -> Record {
 
 async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
-    let told = join_all(asked).await;
-    let statuses: Vec<GetStatusResponse> = told.iter().filter_map(|(_, status)| status.clone().ok()).collect();
+    let responses = join_all(asked).await;
+    let statuses: Vec<GetStatusResponse> = responses.iter().filter_map(|(_, status)| status.clone().ok()).collect();
     // Only the leader knows how far the others lag.
     let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
-    let silent = told.len() - statuses.len();
+    let silent = responses.len() - statuses.len();
     let (mut rows, mut errors) = (Vec::new(), Vec::new());
-    for (address, status) in told {
+    for (address, status) in responses {
         match status {
             Ok(status) => rows.push(describe(address, &status, leader)),
             Err(failure) => {

@@ -128,14 +128,16 @@ impl Servers {
     ) -> Result<T, Failure> {
         self.addresses.iter().try_for_each(|address| self.credentials.check(address))?;
         let deadline = Instant::now() + self.timeout;
-        let mut told = Attempts::default();
+        let mut attempts = Attempts::default();
         loop {
             let mut connected = false;
-            told.is_unimplemented = true;
-            told.unreachable.clear();
+            attempts.is_unimplemented = true;
+            attempts.unreachable.clear();
             for address in &self.addresses {
                 let channel = self.credentials.connect(address, deadline).await;
-                let Ok(channel) = channel.map_err(|fault| told.unreachable.push((address.clone(), fault))) else { continue };
+                let Ok(channel) = channel.map_err(|fault| attempts.unreachable.push((address.clone(), fault))) else {
+                    continue;
+                };
                 connected = true;
                 let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
                 let attempt = Attempt {
@@ -149,39 +151,39 @@ impl Servers {
                     Ok(Err(status)) => status,
                     Err(_) => Status::deadline_exceeded("no response in time"),
                 };
-                told.record(address, &status);
+                attempts.record(address, &status);
                 match effect_of(&status) {
                     // An earlier attempt may still be in flight, and succeed where this one failed.
-                    Effect::None if told.may_have_happened && is_transient_refusal(&status) => {}
-                    Effect::None if told.may_have_happened && hides_earlier_attempt(&status) => {
-                        return Err(self.give_up(call, told));
+                    Effect::None if attempts.may_have_happened && is_transient_refusal(&status) => {}
+                    Effect::None if attempts.may_have_happened && hides_earlier_attempt(&status) => {
+                        return Err(self.give_up(call, attempts));
                     }
                     Effect::None => return Err(refusal(call, &status)),
                     Effect::Retry => {}
-                    Effect::Unknown => told.may_have_happened |= call.check_command.is_some(),
+                    Effect::Unknown => attempts.may_have_happened |= call.check_command.is_some(),
                 }
             }
-            told.is_unimplemented &= connected;
-            let is_hopeless = told.is_unimplemented || !connected && told.last_error.is_none();
+            attempts.is_unimplemented &= connected;
+            let is_hopeless = attempts.is_unimplemented || !connected && attempts.last_error.is_none();
             if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
-                return Err(self.give_up(call, told));
+                return Err(self.give_up(call, attempts));
             }
             sleep(CLI_RETRY_DELAY).await;
         }
     }
 
-    fn give_up(&self, call: &Call, told: Attempts) -> Failure {
+    fn give_up(&self, call: &Call, attempts: Attempts) -> Failure {
         let within = humantime::format_duration(self.timeout);
         let asked = self.addresses.join(", ");
-        let code = match (told.may_have_happened, &told.last_error) {
+        let code = match (attempts.may_have_happened, &attempts.last_error) {
             (true, _) => Code::OutcomeUnknown,
-            (false, Some(_)) if told.is_unimplemented => Code::Failed,
+            (false, Some(_)) if attempts.is_unimplemented => Code::Failed,
             (false, Some(_)) => Code::TimedOut,
             (false, None) => Code::Unreachable,
         };
-        let last = told.last_error.unwrap_or(asked);
+        let last = attempts.last_error.unwrap_or(asked);
         match code {
-            _ if told.is_unimplemented => Failure::new(
+            _ if attempts.is_unimplemented => Failure::new(
                 code,
                 format!("{}: the server does not implement this call; {last}", call.action),
                 format!("check that {} is the right port, and that the node runs the same version", self.flag),
@@ -205,8 +207,8 @@ impl Servers {
             ),
             _ => {
                 let each: Vec<String> =
-                    told.unreachable.iter().map(|(address, fault)| format!("{address} ({fault})")).collect();
-                let next = told.unreachable.first().map_or(Cause::Network, |(_, fault)| fault.cause).next_step();
+                    attempts.unreachable.iter().map(|(address, fault)| format!("{address} ({fault})")).collect();
+                let next = attempts.unreachable.first().map_or(Cause::Network, |(_, fault)| fault.cause).next_step();
                 Failure::new(
                     code,
                     format!("{}: cannot connect to {}", call.action, each.join(", ")),
@@ -294,7 +296,7 @@ mod tests {
     fn refused(code: GrpcCode, reason: &str, effect: &str) -> Status {
         let details =
             tonic_types::ErrorDetails::with_error_info(reason, "stampede", [("effect".to_owned(), effect.to_owned())]);
-        Status::with_error_details(code, "told", details)
+        Status::with_error_details(code, "refused", details)
     }
 
     fn with_effect(effect: &str) -> Status {
@@ -380,8 +382,8 @@ mod tests {
         let short = ending_with(Code::TimedOut, &address);
         let read = Call::read("reading");
         let result = short.call::<()>(&read, async |attempt| {
-            let told = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
-            assert!(attempt.timeout <= short.timeout, "{told}");
+            let header = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
+            assert!(attempt.timeout <= short.timeout, "{header}");
             Err(with_effect("retry"))
         });
         assert_eq!(result.await.unwrap_err().code, Code::TimedOut);
@@ -390,10 +392,10 @@ mod tests {
     #[test]
     fn timeout_does_not_hide_the_servers_reason() {
         for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time")] {
-            let mut told = Attempts::default();
-            told.record("a:1", &with_effect("retry"));
-            told.record("b:1", &silence);
-            assert_eq!(told.last_error.as_deref(), Some("a:1: told"));
+            let mut attempts = Attempts::default();
+            attempts.record("a:1", &with_effect("retry"));
+            attempts.record("b:1", &silence);
+            assert_eq!(attempts.last_error.as_deref(), Some("a:1: refused"));
         }
     }
 

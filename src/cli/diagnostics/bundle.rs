@@ -103,7 +103,7 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
     let mut parts =
         servers.call(&call, async |to| Client::new(to.channel()).collect_debug_files(to.request(request)).await).await?;
     let broken_off =
-        |told: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {told}"), "run the command again");
+        |cause: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {cause}"), "run the command again");
     let (mut files, mut bytes) = (Files::new(), 0);
     loop {
         let part = timeout(global.timeout, parts.message()).await;
@@ -169,7 +169,7 @@ impl Bundle {
     fn manifest(&self, global: &Global, args: &BundleArgs, silent: &[(String, Failure)], time: &str) -> Value {
         // Identify nodes by their position in --admin, because addresses are redacted.
         let place = |address: &String| global.admin.iter().position(|known| known == address).map_or(0, |at| at + 1);
-        let told = silent.iter().map(|(address, failure)| {
+        let errors = silent.iter().map(|(address, failure)| {
             let (place, message) = (place(address), &failure.message);
             let shown = if args.unredacted { message.clone() } else { message.replace(address, &format!("<admin-{place}>")) };
             json!({ "admin": place, "error": shown })
@@ -183,7 +183,7 @@ impl Bundle {
             "redacted": !args.unredacted,
             "nodes": self.included,
             "members": self.members,
-            "silent": told.collect::<Vec<_>>(),
+            "silent": errors.collect::<Vec<_>>(),
             "files": files.collect::<serde_json::Map<_, _>>(),
         })
     }

@@ -253,13 +253,13 @@ fn spelling<'a>(answer: &'a VerifySerialResponse, typed: &'a str) -> &'a str {
 }
 
 fn describe(answer: VerifySerialResponse) -> Record {
-    let told = |at_ms: i64| (at_ms > 0).then_some(at_ms);
+    let if_set = |at_ms: i64| (at_ms > 0).then_some(at_ms);
     vec![
         ("status", short_name(answer.status().as_str_name(), "SERIAL_STATUS_")),
         ("order_id", json!(Some(answer.order_id).filter(|id| !id.is_empty()))),
-        ("issued_at_ms", json!(told(answer.issued_at_ms))),
-        ("stamped_at_ms", json!(told(answer.stamped_at_ms))),
-        ("voided_at_ms", json!(told(answer.voided_at_ms))),
+        ("issued_at_ms", json!(if_set(answer.issued_at_ms))),
+        ("stamped_at_ms", json!(if_set(answer.stamped_at_ms))),
+        ("voided_at_ms", json!(if_set(answer.voided_at_ms))),
     ]
 }
 

@@ -210,7 +210,7 @@ mod tests {
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let told =
+        let preview =
             VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10 001 (midtrans/p-1)",
@@ -219,7 +219,7 @@ mod tests {
             "7 to 9 of series CPN",
             "2024-09-02T08:00:00Z",
         ] {
-            assert!(told.contains(expected), "{expected}: {told}");
+            assert!(preview.contains(expected), "{expected}: {preview}");
         }
     }
 

@@ -237,9 +237,9 @@ mod tests {
 
     #[test]
     fn yaml_matches_json() {
-        let told = json!([{ "node": 1, "leader": null, "version": "0.10", "codes": ["A1", "null"], "is_new": true }]);
-        let yaml = yaml_serde::to_string(&told).unwrap();
-        assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), told, "{yaml}");
+        let value = json!([{ "node": 1, "leader": null, "version": "0.10", "codes": ["A1", "null"], "is_new": true }]);
+        let yaml = yaml_serde::to_string(&value).unwrap();
+        assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), value, "{yaml}");
         assert!(yaml.contains("version: '0.10'"), "text that looks like a number stays text: {yaml}");
     }
 

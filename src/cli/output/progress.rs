@@ -85,9 +85,9 @@ mod tests {
     #[test]
     fn prints_one_line_per_tenth() {
         let lines = lines(1_000);
-        let told: Vec<String> = (0..1_000).filter_map(|_| lines.advance(1)).collect();
+        let printed: Vec<String> = (0..1_000).filter_map(|_| lines.advance(1)).collect();
         let expected: Vec<String> = (1..=10).map(|tenth| format!("exporting: {} of 1000", tenth * 100)).collect();
-        assert_eq!(told, expected);
+        assert_eq!(printed, expected);
         assert_eq!(lines.advance(500), None, "progress beyond the total adds no line");
     }
 

@@ -64,7 +64,7 @@ pub(super) fn parse_record(line: &[u8]) -> Result<Vec<u8>, LineError> {
 /// Renders a cluster command, which controls access or the feature level. It never includes the
 /// secret of a token or of a key.
 fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
-    let mut told = match command {
+    let mut fields = match command {
         ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
             json!({ "command": "ISSUE_TOKEN", "token": hex::encode(token), "valid_for_ms": valid_for_ms })
         }
@@ -76,16 +76,16 @@ fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
         ClusterCommand::RecordRequest { request, .. } => json!({ "command": "RECORD_REQUEST", "request": request.as_str() }),
     };
     if let Some(caller) = command.caller() {
-        told["caller"] = caller_fields(caller);
+        fields["caller"] = caller_fields(caller);
     }
     match outcome {
-        ClusterOutcome::TokenIssued { expires_at } => told["expires_at_ms"] = json!(expires_at.0),
-        ClusterOutcome::NodeAdmitted { node_id } => told["node_id"] = json!(node_id),
-        ClusterOutcome::LevelRaised { level } => told["level_in_force"] = json!(level.0),
-        ClusterOutcome::Refused(refusal) => told["refused"] = json!(refusal.name()),
+        ClusterOutcome::TokenIssued { expires_at } => fields["expires_at_ms"] = json!(expires_at.0),
+        ClusterOutcome::NodeAdmitted { node_id } => fields["node_id"] = json!(node_id),
+        ClusterOutcome::LevelRaised { level } => fields["level_in_force"] = json!(level.0),
+        ClusterOutcome::Refused(refusal) => fields["refused"] = json!(refusal.name()),
         ClusterOutcome::Done => {}
     }
-    told
+    fields
 }
 
 fn access_fields(change: &AccessChange) -> Value {
@@ -109,20 +109,20 @@ fn caller_fields(caller: &Caller) -> Value {
 }
 
 fn command(offset: u32, audited: &AuditedCommand) -> Value {
-    let mut told = Map::new();
-    told.insert("offset".into(), json!(offset));
-    told.extend(command_fields(&audited.command));
-    told.extend(audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))));
+    let mut fields = Map::new();
+    fields.insert("offset".into(), json!(offset));
+    fields.extend(command_fields(&audited.command));
+    fields.extend(audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))));
     let (outcome, more) = outcome_fields(&audited.reply.outcome);
-    told.insert("outcome".into(), json!(outcome));
-    told.extend(more);
+    fields.insert("outcome".into(), json!(outcome));
+    fields.extend(more);
     if audited.reply.replayed {
-        told.insert("first_executed_at".into(), json!(audited.reply.place.to_string()));
+        fields.insert("first_executed_at".into(), json!(audited.reply.place.to_string()));
     }
     if !audited.expired.is_empty() {
-        told.insert("expired".into(), audited.expired.iter().map(|id| json!(id.to_string())).collect());
+        fields.insert("expired".into(), audited.expired.iter().map(|id| json!(id.to_string())).collect());
     }
-    Value::Object(told)
+    Value::Object(fields)
 }
 
 fn command_fields(command: &Command) -> Map<String, Value> {

@@ -86,8 +86,8 @@ fn read_lines(
     let mut verified: Option<Verified> = None;
     let (mut lines, mut shown) = (Entries::new(file), 0);
     while let Some(Entry { line: number, text: line, end }) = lines.next() {
-        let told = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
-        let line = line.map_err(|error| told(&error))?;
+        let at_line = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
+        let line = line.map_err(|error| at_line(&error))?;
         let record = parse_record(&line).map_err(|no_record| match no_record {
             LineError::Truncated if lines.next().is_none() => {
                 let next = "if the export was interrupted, run the same `stampede audit export` to complete it";
@@ -101,10 +101,10 @@ fn read_lines(
             }
         })?;
         // Check this before trusting anything else in the line.
-        if !says_the_same(&line, &render_line(&record).map_err(|error| told(&error))?) {
+        if !says_the_same(&line, &render_line(&record).map_err(|error| at_line(&error))?) {
             return Err(failed(format!("line {number} was edited: it does not match its own record")));
         }
-        let (position, previous) = decode_audit_link(&record).map_err(|error| told(&error))?;
+        let (position, previous) = decode_audit_link(&record).map_err(|error| at_line(&error))?;
         let now = match &mut verified {
             Some(now) if position.index != now.next_index() => {
                 let rest = lines.map_while(|entry| Some((entry.line, entry.text.ok()?)));
@@ -122,7 +122,7 @@ fn read_lines(
         }
         let fed = match now.first_index {
             0 => verifier.feed(&record).map_err(|error| replay_failed(error, *one_per_line))?,
-            _ => chain.follow(&record).map_err(|error| told(&error))?,
+            _ => chain.follow(&record).map_err(|error| at_line(&error))?,
         };
         now.entries += 1;
         now.commands += fed.body.commands().len() as u64;
@@ -168,9 +168,9 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
         ));
     }
     let Some(replayed) = &verified.replayed else {
-        let told =
+        let message =
             || format!("the file starts at entry {}: pass --chain-only to verify only its hash chain", verified.first_index);
-        return if chain_only { Ok(()) } else { Err(told()) };
+        return if chain_only { Ok(()) } else { Err(message()) };
     };
     match replayed.violations.as_slice() {
         [] => Ok(()),
@@ -355,12 +355,12 @@ mod tests {
         let cut = &lines()[..3];
         let noted = AuditHash::of(&history()[3]);
         assert!(verify_lines(&lines(), Some(noted)).is_ok());
-        let told = verify_lines(cut, Some(noted)).err().expect("its end is missing");
-        assert!(told.contains("the file is truncated"), "{told}");
+        let message = verify_lines(cut, Some(noted)).err().expect("its end is missing");
+        assert!(message.contains("the file is truncated"), "{message}");
         let head = AuditHash::of(&history()[2]);
         for (known, expected) in [(None, "entries after 2 "), (Some(AuditHash::of(&history()[1])), "up to 1, but no later")] {
-            let told = caveat(&verify_lines(cut, known).expect("the remaining entries are consistent"));
-            assert!(told.contains(expected) && told.ends_with(&format!("--known-head {head}")), "{told}");
+            let message = caveat(&verify_lines(cut, known).expect("the remaining entries are consistent"));
+            assert!(message.contains(expected) && message.ends_with(&format!("--known-head {head}")), "{message}");
         }
     }
 

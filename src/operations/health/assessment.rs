@@ -71,8 +71,8 @@ pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), 
 }
 
 /// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
-pub(crate) fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
-    match judged.as_ref().map_err(|failure| failure.code) {
+pub(crate) fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
+    match verdict.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
         Err(Code::Unreachable) => "unreachable",
@@ -82,9 +82,9 @@ pub(crate) fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
 }
 
 /// Puts the verdict before the message.
-pub(crate) fn prefix_verdict(judged: Result<(), Failure>) -> Result<(), Failure> {
-    let word = verdict_word(&judged);
-    judged.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
+pub(crate) fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure> {
+    let word = verdict_word(&verdict);
+    verdict.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
 /// # Errors
@@ -272,10 +272,10 @@ mod tests {
 
     #[test]
     fn degraded_message_names_the_unhealthy_node() {
-        let told = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
-        assert_eq!(told.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
-        let told = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
-        assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
+        let failure = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
+        assert_eq!(failure.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
+        let failure = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
+        assert_eq!(failure.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
     }
 
     #[test]
@@ -294,22 +294,25 @@ mod tests {
 
     #[test]
     fn counts_voters_not_addresses() {
-        let told = |voters, answering: &[u64], asked| {
+        let message = |voters, answering: &[u64], asked| {
             let members: Vec<_> =
                 (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
             let answer = |node_id: &u64| GetStatusResponse { node_id: *node_id, members: members.clone(), ..node(true) };
             prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
-                .map_or_else(|told| told.message, |()| String::new())
+                .map_or_else(|failure| failure.message, |()| String::new())
         };
-        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters (node 5); at most 1 more may be lost");
         assert_eq!(
-            told(5, &[1, 2, 3], 5),
+            message(5, &[1, 2, 3, 4], 5),
+            "degraded: no response from 1 of 5 voters (node 5); at most 1 more may be lost"
+        );
+        assert_eq!(
+            message(5, &[1, 2, 3], 5),
             "degraded: no response from 2 of 5 voters (node 4, node 5); one more failure stops the cluster"
         );
-        assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
-        assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
+        assert_eq!(message(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
+        assert_eq!(message(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
         for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
-            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members was not queried"), "{who}");
+            assert!(message(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members was not queried"), "{who}");
         }
     }
 

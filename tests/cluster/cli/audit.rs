@@ -10,8 +10,8 @@ use crate::rejoin::place_orders;
 const PURGED: &str = "stampede_raft_purged_index";
 
 fn head(cluster: &Cluster, node: u64) -> Value {
-    let told = cluster.stampede_at(node, &["audit", "head", "-o", "json"]);
-    serde_json::from_slice::<Value>(&told.stdout).unwrap()["audit_head"].clone()
+    let output = cluster.stampede_at(node, &["audit", "head", "-o", "json"]);
+    serde_json::from_slice::<Value>(&output.stdout).unwrap()["audit_head"].clone()
 }
 
 #[test]
@@ -68,8 +68,8 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     let lines = fs::read_to_string(file).unwrap();
     fs::write(file, lines.replace("\"stamps\":2", "\"stamps\":3")).unwrap();
     let forged = cluster.stampede(&verify);
-    let told = String::from_utf8_lossy(&forged.stderr).into_owned();
-    assert!(forged.status.code() == Some(12) && told.contains("was edited"), "{told}");
+    let stderr = String::from_utf8_lossy(&forged.stderr).into_owned();
+    assert!(forged.status.code() == Some(12) && stderr.contains("was edited"), "{stderr}");
 
     let events = cluster.stampede_at(lagging, &["events", "--limit", "302"]);
     let events = String::from_utf8(events.stdout).unwrap();

@@ -58,13 +58,13 @@ fn write_without_quorum_times_out_with_no_effect() {
     }
     let address = cluster.client_address(survivor);
     // Retry, because a connection that breaks during the first write leaves its outcome unknown.
-    let mut told = String::new();
+    let mut stderr = String::new();
     until("the write times out with no effect", || {
         let placed = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s", "--server", &address]);
-        told = String::from_utf8_lossy(&placed.stderr).into_owned();
+        stderr = String::from_utf8_lossy(&placed.stderr).into_owned();
         placed.status.code() == Some(8)
     });
-    assert!(told.contains("not done within 1s") && told.contains("leader"), "{told}");
+    assert!(stderr.contains("not done within 1s") && stderr.contains("leader"), "{stderr}");
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(10));
 }
 
@@ -74,15 +74,15 @@ fn assert_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
         cluster.kill(node);
     }
     until("the survivor is not ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 503));
-    let (_, told) = cluster.http(survivor, "/readyz?verbose").unwrap();
-    let others_pass = told.lines().filter(|line| line.starts_with("[-]")).all(|line| line.starts_with("[-]leader failed"));
-    assert!(told.contains("[-]leader failed") && others_pass, "{told}");
+    let (_, checks) = cluster.http(survivor, "/readyz?verbose").unwrap();
+    let others_pass = checks.lines().filter(|line| line.starts_with("[-]")).all(|line| line.starts_with("[-]leader failed"));
+    assert!(checks.contains("[-]leader failed") && others_pass, "{checks}");
     let (_, page) = cluster.http(survivor, "/metrics").unwrap();
     assert!(page.contains("\nstampede_raft_has_leader 0\n"), "{page}");
     until("gRPC health reports not serving", || !cluster.is_serving(survivor));
     let status = cluster.stampede_at(survivor, &["status"]);
-    let told = String::from_utf8_lossy(&status.stderr);
-    assert!(status.status.code() == Some(10) && told.contains("no node is in contact with a leader"), "{told}");
+    let stderr = String::from_utf8_lossy(&status.stderr);
+    assert!(status.status.code() == Some(10) && stderr.contains("no node is in contact with a leader"), "{stderr}");
     assert!(!cluster.stampede_at(survivor, &["leader", "show", "--timeout", "1s"]).status.success());
 }
 
@@ -123,11 +123,11 @@ fn refusals_have_exit_codes_and_next_steps() {
         (&["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", order], 1, "ORDER_ID_REUSED"),
         (&["series", "open", "CPN", "--capacity", "5"], 1, "SERIES_REUSED"),
     ];
-    for (args, code, told) in table {
+    for (args, code, expected) in table {
         let output = cluster.stampede(args);
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {stderr}");
-        assert!(stderr.contains(told), "{args:?}: {stderr}");
+        assert!(stderr.contains(expected), "{args:?}: {stderr}");
     }
     assert_eq!(cluster.json(None, &["order", "cancel", order])["state"], "cancelled");
     assert_eq!(cluster.json(None, &["order", "get", order])["state"], "cancelled");

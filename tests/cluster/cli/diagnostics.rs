@@ -48,8 +48,8 @@ fn peer_outage_logs_one_line_at_start_and_end() {
     for _ in 0..20 {
         cluster.json(None, &["order", "place", "--series", "CPN"]);
     }
-    let told = lines(&cluster, leader, "peer_gone");
-    assert_eq!(told.iter().map(|line| line["peer"].as_u64()).collect::<Vec<_>>(), [Some(gone)]);
+    let logged = lines(&cluster, leader, "peer_gone");
+    assert_eq!(logged.iter().map(|line| line["peer"].as_u64()).collect::<Vec<_>>(), [Some(gone)]);
     let written = cluster.log(leader).lines().count() - before;
     assert!(written < 20, "a dead peer fills the log: {written} lines\n{}", cluster.log(leader));
     cluster.start(gone);
@@ -206,8 +206,8 @@ fn bundle(cluster: &Cluster, folder: &std::path::Path, more: &[&str]) -> (Value,
     let path = folder.join(format!("bundle-{}.tar.gz", more.len()));
     let mut args = vec!["debug", "bundle", "--metrics-apart", "100ms", "--file", path.to_str().unwrap()];
     args.extend(more);
-    let told = cluster.json(None, &args);
-    (told, unpacked(&path))
+    let printed = cluster.json(None, &args);
+    (printed, unpacked(&path))
 }
 
 #[test]
@@ -220,8 +220,8 @@ fn bundle_covers_reachable_nodes_and_is_redacted() {
     let gone = others[0];
     cluster.kill(gone);
     let folder = tempfile::tempdir().unwrap();
-    let (told, files) = bundle(&cluster, folder.path(), &[]);
-    assert_eq!((told["nodes"].as_array().map(Vec::len), &told["silent"]), (Some(2), &1.into()));
+    let (printed, files) = bundle(&cluster, folder.path(), &[]);
+    assert_eq!((printed["nodes"].as_array().map(Vec::len), &printed["silent"]), (Some(2), &1.into()));
 
     let answering: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != gone).collect();
     for node in &answering {

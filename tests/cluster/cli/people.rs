@@ -43,11 +43,11 @@ fn typed_code_is_found_and_a_slip_is_not_called_forged() {
     for (command, exit_code) in [("verify", 12), ("get", 7)] {
         let clean = cluster.json(None, &["stamp", command, &code]);
         assert_eq!(cluster.json(None, &["stamp", command, &typed[..3], "\u{2013}", &typed[3..]]), clean);
-        let (exited, shown, told) = run(&cluster, &["stamp", command, &code[1..]]);
-        assert!(exited == exit_code && told.contains("is mistyped") && !(shown + &told).contains("forged"), "{told}");
+        let (exited, shown, stderr) = run(&cluster, &["stamp", command, &code[1..]]);
+        assert!(exited == exit_code && stderr.contains("is mistyped") && !(shown + &stderr).contains("forged"), "{stderr}");
         // A frozen vector, which another key made.
-        let (exited, _, told) = run(&cluster, &["stamp", command, "A240003NQK8NEQPGMF990V"]);
-        assert!(exited == exit_code && told.contains("is forged"), "{told}");
+        let (exited, _, stderr) = run(&cluster, &["stamp", command, "A240003NQK8NEQPGMF990V"]);
+        assert!(exited == exit_code && stderr.contains("is forged"), "{stderr}");
     }
     let slip: Value = serde_json::from_str(&run(&cluster, &["stamp", "verify", &code[1..], "-o", "json"]).1).unwrap();
     assert_eq!((&slip["status"], &slip["mistyped"]), (&json!("forged"), &json!(true)));
@@ -71,14 +71,14 @@ fn amounts_and_times_are_read_as_typed_and_shown_with_one_meaning() {
 
     let placed = cluster.json(None, &["order", "place", "--series", "alo", "--quantity", "2"]);
     let pay = ["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual", "--amount-idr"];
-    let (code, _, told) = run(&cluster, &[&pay[..], &["20.000.00"]].concat());
-    assert!(code == 2 && told.contains("must be whole rupiah, such as 20000"), "{told}");
+    let (code, _, stderr) = run(&cluster, &[&pay[..], &["20.000.00"]].concat());
+    assert!(code == 2 && stderr.contains("must be whole rupiah, such as 20000"), "{stderr}");
     for amount in ["20.000", "Rp20.000", "Rp 20.000,00", "20,000", "IDR 20000", "Rp20.000,-"] {
-        let (code, shown, told) = run(&cluster, &[&pay[..], &[amount]].concat());
-        assert!(code == 0 && shown.contains("applied") && told.contains("of Rp20 000\n"), "{amount}: {told}");
+        let (code, shown, stderr) = run(&cluster, &[&pay[..], &[amount]].concat());
+        assert!(code == 0 && shown.contains("applied") && stderr.contains("of Rp20 000\n"), "{amount}: {stderr}");
     }
-    let (_, _, told) = run(&cluster, &["report", "--from", "2 Sep 2024 14.00 WIB"]);
-    assert!(told.starts_with("1 payment as of") && told.contains("Rp20 000 received"), "{told}");
+    let (_, _, stderr) = run(&cluster, &["report", "--from", "2 Sep 2024 14.00 WIB"]);
+    assert!(stderr.starts_with("1 payment as of") && stderr.contains("Rp20 000 received"), "{stderr}");
     assert!(run(&cluster, &["order", "list"]).2.starts_with("1 order as of"));
 }
 
@@ -93,8 +93,8 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
     for document in
         [["--file", empty.to_str().unwrap()], ["--file", "/dev/stdin"], ["--sha256", &digests[0]], ["--sha256", &digests[1]]]
     {
-        let (code, _, told) = run(&cluster, &[&["stamp", "apply", &order], &document[..]].concat());
-        assert!(code == 5 && told.contains("the document is empty") && told.contains("--yes"), "{document:?}: {told}");
+        let (code, _, stderr) = run(&cluster, &[&["stamp", "apply", &order], &document[..]].concat());
+        assert!(code == 5 && stderr.contains("the document is empty") && stderr.contains("--yes"), "{document:?}: {stderr}");
     }
     assert_eq!((at_terminal(&cluster, &apply, "\n").0, stamped()), (5, json!(0)));
     assert_eq!((at_terminal(&cluster, &apply, "y\n").0, stamped()), (0, json!(1)));
@@ -136,8 +136,8 @@ fn audit_export_that_was_saved_again_verifies_and_is_extended() {
     assert!(run(&cluster, &export).2.contains("save it as UTF-8"));
 
     fs::write(&path, from_windows.replace("\"stamps\":1", "\"stamps\":9,\"stamps\":1")).unwrap();
-    let (code, _, told) = run(&cluster, &verify);
-    assert!(code == 12 && told.contains("was edited"), "{told}");
+    let (code, _, stderr) = run(&cluster, &verify);
+    assert!(code == 12 && stderr.contains("was edited"), "{stderr}");
 }
 
 #[test]

@@ -24,7 +24,7 @@ impl Confirmation {
     /// # Errors
     /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
     pub(super) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
-        let Some(told) = self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:")) else {
+        let Some(typed) = self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:")) else {
             let message =
                 format!("this change to cluster {cluster_name} cannot be undone, and there is no terminal to confirm it on");
             return Err(Failure::new(
@@ -33,10 +33,10 @@ impl Confirmation {
                 format!("add --confirm {cluster_name}, or preview it with --dry-run"),
             ));
         };
-        if told == cluster_name {
+        if typed == cluster_name {
             return Ok(());
         }
-        let message = format!("the cluster is {cluster_name}, not {told}: nothing was changed");
+        let message = format!("the cluster is {cluster_name}, not {typed}: nothing was changed");
         Err(Failure::new(Code::RefusedForSafety, message, "check that --admin points to the intended cluster"))
     }
 }

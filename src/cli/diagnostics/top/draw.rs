@@ -26,15 +26,15 @@ const COLUMNS: [(&str, u16); 9] = [
 ];
 
 /// Draws one frame. `speeds` holds the recent order rates, oldest first.
-pub(super) fn draw(frame: &mut Frame<'_>, figures: &Stats, speeds: &[u64]) {
-    let rows = u16::try_from(figures.nodes.len()).unwrap_or(u16::MAX);
+pub(super) fn draw(frame: &mut Frame<'_>, stats: &Stats, speeds: &[u64]) {
+    let rows = u16::try_from(stats.nodes.len()).unwrap_or(u16::MAX);
     let heights =
         [Constraint::Length(2), Constraint::Length(rows.saturating_add(1)), Constraint::Fill(1), Constraint::Length(1)];
     let [head, nodes, curve, foot] = Layout::vertical(heights).areas(frame.area());
-    frame.render_widget(Paragraph::new(headlines(&figures.cluster)), head);
+    frame.render_widget(Paragraph::new(headlines(&stats.cluster)), head);
     let names = Row::new(COLUMNS.map(|(name, _)| name)).style(Style::new().add_modifier(Modifier::DIM));
     let widths = COLUMNS.map(|(_, width)| Constraint::Max(width));
-    frame.render_widget(Table::new(figures.nodes.iter().map(row), widths).header(names), nodes);
+    frame.render_widget(Table::new(stats.nodes.iter().map(row), widths).header(names), nodes);
     // The newest samples are on the right.
     let width = usize::from(curve.width);
     let shown = &speeds[speeds.len().saturating_sub(width)..];
@@ -149,7 +149,7 @@ mod tests {
 
     use super::*;
 
-    fn figures() -> Stats {
+    fn stats() -> Stats {
         let leader = NodeStats {
             name: "1".to_owned(),
             role: "leader".to_owned(),
@@ -175,9 +175,9 @@ mod tests {
         Stats { cluster, nodes: vec![leader, gone] }
     }
 
-    fn screen(width: u16, height: u16, figures: &Stats, speeds: &[u64]) -> Vec<String> {
+    fn screen(width: u16, height: u16, stats: &Stats, speeds: &[u64]) -> Vec<String> {
         let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-        terminal.draw(|frame| draw(frame, figures, speeds)).unwrap();
+        terminal.draw(|frame| draw(frame, stats, speeds)).unwrap();
         let buffer = terminal.backend().buffer();
         let line = |y| (0..width).map(|x| buffer[(x, y)].symbol()).collect::<String>().trim_end().to_owned();
         (0..height).map(line).collect()
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn screen_shows_cluster_nodes_and_rate_history() {
-        let shown = screen(110, 9, &figures(), &[0, 617, 300]);
+        let shown = screen(110, 9, &stats(), &[0, 617, 300]);
         assert_eq!(shown[0], "rush  leader: node 1");
         assert_eq!(shown[1], "orders/s 617  stamps/s 0.0  stock 999  refunds due 0  paid, not issued 0");
         assert_eq!(
@@ -201,21 +201,21 @@ mod tests {
 
     #[test]
     fn draws_on_small_terminal_and_without_data() {
-        assert!(screen(30, 3, &figures(), &[1])[0].starts_with("rush"));
-        assert_eq!(screen(1, 1, &figures(), &[]).len(), 1);
+        assert!(screen(30, 3, &stats(), &[1])[0].starts_with("rush"));
+        assert_eq!(screen(1, 1, &stats(), &[]).len(), 1);
         assert_eq!(screen(60, 5, &Stats::default(), &[])[0].trim(), "no leader");
     }
 
     #[test]
     fn formats_node_as_line_and_record() {
-        let figures = figures();
-        let told = line(&figures.cluster, &figures.nodes[0], "2026-11-27T07:00:00Z");
+        let stats = stats();
+        let text = line(&stats.cluster, &stats.nodes[0], "2026-11-27T07:00:00Z");
         assert_eq!(
-            told,
+            text,
             "2026-11-27T07:00:00Z node=1 role=leader term=3 applied=1234567 lag=0 cmd/s=1234 p99=8.2ms queue=12 \
              disk_free=25.0GiB orders/s=617"
         );
-        let record = record(&figures.cluster, &figures.nodes[1], "2026-11-27T07:00:00Z");
+        let record = record(&stats.cluster, &stats.nodes[1], "2026-11-27T07:00:00Z");
         let value = |name| record.iter().find(|(of, _)| *of == name).unwrap().1.clone();
         assert_eq!((value("role"), value("term"), value("p99_seconds")), (json!("unreachable"), json!(null), json!(null)));
     }

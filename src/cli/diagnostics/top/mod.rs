@@ -82,14 +82,14 @@ impl Sampler<'_> {
         }
         sleep(self.args.every).await;
         let now = sample_all(self.global).await;
-        let figures = compute_stats(&self.before, &now);
+        let stats = compute_stats(&self.before, &now);
         self.before = now;
         self.done += 1;
-        self.rates.push_back(rounded(figures.cluster.orders_per_second.unwrap_or(0.0)));
+        self.rates.push_back(rounded(stats.cluster.orders_per_second.unwrap_or(0.0)));
         if self.rates.len() > RATE_HISTORY_MAX {
             self.rates.pop_front();
         }
-        Some(figures)
+        Some(stats)
     }
 }
 
@@ -128,8 +128,8 @@ async fn run_full_screen(mut looks: Sampler<'_>) -> io::Result<()> {
             break Err(error);
         }
         tokio::select! {
-            figures = looks.next() => match figures {
-                Some(figures) => shown = figures,
+            stats = looks.next() => match stats {
+                Some(stats) => shown = stats,
                 None => break Ok(()),
             },
             key = keys.next() => match key {

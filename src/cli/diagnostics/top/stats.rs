@@ -59,7 +59,7 @@ pub(super) struct Stats {
 
 /// Computes the statistics. Both samples must list the same nodes in the same order.
 pub(super) fn compute_stats(before: &[Sample], now: &[Sample]) -> Stats {
-    let leader = now.iter().filter_map(|told| told.response.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
+    let leader = now.iter().filter_map(|sample| sample.response.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
     let leader = leader.map(|(status, _)| status);
     let nodes = before.iter().zip(now).map(|(before, now)| node(before, now, leader)).collect();
     Stats { cluster: cluster(before, now), nodes }
@@ -90,8 +90,8 @@ fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> No
 }
 
 fn cluster(before: &[Sample], now: &[Sample]) -> ClusterStats {
-    let furthest = |told: &[Sample]| {
-        let answers = told.iter().filter_map(|told| Some((told.at, told.response.clone()?)));
+    let furthest = |samples: &[Sample]| {
+        let answers = samples.iter().filter_map(|sample| Some((sample.at, sample.response.clone()?)));
         answers.max_by_key(|(_, (status, _))| status.applied_index)
     };
     let Some((at, (status, page))) = furthest(now) else { return ClusterStats::default() };
@@ -171,10 +171,10 @@ mod tests {
             sample(later, 2, NodeRole::Follower, 26, "stampede_orders{state=\"a\"} 26\n"),
             silent(later),
         ];
-        let figures = compute_stats(&before, &now);
-        assert_eq!((figures.cluster.name.as_str(), figures.cluster.leader), ("rush", Some(1)));
-        assert_eq!(figures.cluster.orders_per_second, Some(10.0));
-        let [leader, follower, gone] = &figures.nodes[..] else { panic!("{figures:?}") };
+        let stats = compute_stats(&before, &now);
+        assert_eq!((stats.cluster.name.as_str(), stats.cluster.leader), ("rush", Some(1)));
+        assert_eq!(stats.cluster.orders_per_second, Some(10.0));
+        let [leader, follower, gone] = &stats.nodes[..] else { panic!("{stats:?}") };
         assert_eq!((leader.commands_per_second, leader.disk_free_share), (Some(10.0), Some(0.25)));
         assert_eq!((follower.role.as_str(), follower.lag, follower.commands_per_second), ("follower", Some(4), None));
         assert_eq!((gone.name.as_str(), gone.role.as_str(), gone.term), ("node-3:7703", "unreachable", None));

@@ -66,7 +66,7 @@ function backup({ backup: { interval_ms, taken_at_ms }, sampled_at_ms }) {
 }
 
 /** @param {Cluster} cluster */
-function figures(cluster) {
+function stats(cluster) {
   const { members, leader_id, orders_per_second: rate, p99_ms, window_ms } = cluster;
   const up = members.filter((member) => member.contact !== "unreachable").length;
   const leader = leader_id ? `Node ${leader_id} is the leader` : "There is no leader";
@@ -77,7 +77,7 @@ function figures(cluster) {
   const rateShown = rate === undefined ? UNKNOWN : measured(rate);
   return el(
     "div",
-    { class: "figures" },
+    { class: "stats" },
     figure("Nodes up", `${up} of ${members.length}`, leader, up < members.length ? "warn" : undefined),
     figure("Orders per second", rateShown, onceMeasured(`Over ${span}`)),
     figure("Response time, p99", latency(p99_ms), onceMeasured(calls)),
@@ -130,5 +130,5 @@ function nodes({ members, sampled_at_ms }) {
 
 /** @param {Cluster} cluster */
 export function clusterView(cluster) {
-  return [summary(cluster), figures(cluster), charts(cluster), nodes(cluster)];
+  return [summary(cluster), stats(cluster), charts(cluster), nodes(cluster)];
 }

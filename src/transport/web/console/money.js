@@ -12,7 +12,7 @@ const AFTER_VOID = ["void", "seller_fault"];
 const NONE_DUE = "No refund is due.";
 
 /** @param {Money} money */
-function figures({ totals, due_by_reason, stock }) {
+function stats({ totals, due_by_reason, stock }) {
   const unserved = due_by_reason.filter(({ reason }) => !AFTER_VOID.includes(reason));
   const payments = unserved.reduce((sum, { due }) => sum + due.refunds, 0);
   const amount = unserved.reduce((sum, { due }) => sum + due.amount_idr, 0);
@@ -22,7 +22,7 @@ function figures({ totals, due_by_reason, stock }) {
   const tone = (open) => (open > 0 ? "warn" : undefined);
   return el(
     "div",
-    { class: "figures" },
+    { class: "stats" },
     figure("Received", rupiah(received_idr), `${counted(serials_issued, "valid stamp")} issued`),
     figure("Paid without stamps", count(payments), `${rupiah(amount)} to refund`, tone(payments)),
     figure("Refunds due", rupiah(refund_due_idr), counted(refunds_due, "refund"), tone(refunds_due)),
@@ -121,7 +121,7 @@ export function moneyView(money) {
   return [
     heading("Money", null, ""),
     money.paid_not_issued > 0 && notice("bad", missing, "Tell an operator now."),
-    figures(money),
+    stats(money),
     el("div", { class: "columns" }, byReason(money), byAge(money)),
     oldest(money),
     el("div", { class: "columns" }, stock(money), balance(money)),
