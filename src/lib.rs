@@ -35,4 +35,6 @@ pub mod planted;
 pub mod proto;
 mod reconciliation;
 pub mod storage;
+#[doc(hidden)]
+pub mod testing;
 pub mod transport;

@@ -1,26 +1,41 @@
-//! Minimal parser for a node's metrics page, covering what `top` needs.
+//! Parser of the samples in a node's metrics page, for `top` and for the tests.
 
 /// Samples of one metrics page.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct MetricsPage {
+pub struct MetricsPage {
     /// Name, unparsed labels and value of each series.
     series: Vec<(String, String, f64)>,
 }
 
 impl MetricsPage {
     /// Parses a page. Lines without a value are skipped, because the node may run another version.
-    pub(crate) fn parse(text: &str) -> Self {
+    #[must_use]
+    pub fn parse(text: &str) -> Self {
         let series = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
             let (series, value) = line.rsplit_once(' ')?;
-            let (name, labels) = series.split_once('{').unwrap_or((series, ""));
-            Some((name.to_owned(), labels.trim_end_matches('}').to_owned(), value.parse().ok()?))
+            let (name, labels) = split(series);
+            Some((name.to_owned(), labels.to_owned(), value.parse().ok()?))
         });
         Self { series: series.collect() }
     }
 
+    /// Returns the value of one series, written as on the page: `name` or `name{label="value"}`.
+    #[must_use]
+    pub fn value(&self, series: &str) -> Option<f64> {
+        let wanted = split(series);
+        self.series.iter().find(|(name, labels, _)| (name.as_str(), labels.as_str()) == wanted).map(|(_, _, value)| *value)
+    }
+
     /// Sums all series of this name, or returns `None` if there is none.
     pub(crate) fn sum(&self, name: &str) -> Option<f64> {
-        self.series.iter().filter(|(of, _, _)| of == name).map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
+        self.sum_with(name, &[])
+    }
+
+    /// Sums the series of this name that have all of `labels`, each written as `label="value"`.
+    #[must_use]
+    pub fn sum_with(&self, name: &str, labels: &[&str]) -> Option<f64> {
+        let selected = self.series.iter().filter(|(of, has, _)| of == name && labels.iter().all(|label| has.contains(label)));
+        selected.map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
     }
 
     /// Returns a histogram's buckets by upper bound, summed over the series that have all of
@@ -39,6 +54,11 @@ impl MetricsPage {
         buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
         buckets
     }
+}
+
+/// Returns the name and the labels of a series.
+fn split(series: &str) -> (&str, &str) {
+    series.trim_end_matches('}').split_once('{').unwrap_or((series, ""))
 }
 
 #[cfg(test)]
@@ -63,6 +83,10 @@ no value
         let page = MetricsPage::parse(PAGE);
         assert_eq!((page.sum("stampede_orders"), page.sum("stampede_raft_term")), (Some(9.0), Some(3.0)));
         assert_eq!(page.sum("stampede_order"), None);
+        assert_eq!(page.sum_with("stampede_orders", &["state=\"issued\""]), Some(7.0));
+        let values =
+            ["stampede_orders{state=\"expired\"}", "stampede_raft_term", "stampede_orders"].map(|series| page.value(series));
+        assert_eq!(values, [Some(2.0), Some(3.0), None]);
         assert_eq!(page.buckets("took_seconds", &[]), [(0.1, 11.0), (f64::INFINITY, 12.0)]);
         assert_eq!(page.buckets("took_seconds", &["grpc_service=\"a\""]), [(0.1, 1.0), (f64::INFINITY, 2.0)]);
     }

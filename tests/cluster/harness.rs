@@ -479,8 +479,7 @@ impl Cluster {
     /// Returns a metric of any numeric type. `name` may include labels.
     pub(crate) fn metric_as<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
         let (_, page) = self.http(node, "/metrics")?;
-        let line = page.lines().find(|line| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(' ')))?;
-        line.rsplit(' ').next()?.parse().ok()
+        stampede::testing::MetricsPage::parse(&page).value(name)?.to_string().parse().ok()
     }
 
     /// What gRPC health says of the whole server on the clients' port.

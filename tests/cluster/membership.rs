@@ -34,9 +34,7 @@ pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
 
 /// Orders that wait for their payment, as the ledger of this node counts them.
 fn orders_at(cluster: &Cluster, node: u64) -> Option<u64> {
-    let (_, page) = cluster.http(node, "/metrics")?;
-    let line = page.lines().find(|line| line.starts_with("stampede_orders{state=\"awaiting_payment\"}"))?;
-    line.rsplit(' ').next()?.parse().ok()
+    cluster.metric(node, "stampede_orders{state=\"awaiting_payment\"}")
 }
 
 #[test]

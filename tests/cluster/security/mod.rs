@@ -121,8 +121,8 @@ fn last_index(cluster: &Cluster) -> Value {
 /// Counts the event streams that the nodes have started to serve.
 fn watches(cluster: &Cluster) -> u64 {
     let pages: String = cluster.nodes().into_iter().map(|node| cluster.http(node, "/metrics").unwrap().1).collect();
-    let started = pages.lines().filter(|line| line.starts_with("grpc_server_started_total") && line.contains("WatchLedger"));
-    started.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum()
+    let page = stampede::testing::MetricsPage::parse(&pages);
+    page.sum_with("grpc_server_started_total", &["grpc_method=\"WatchLedger\""]).unwrap_or(0.0).to_string().parse().unwrap()
 }
 
 fn dialer(folder: &str) -> Dialer {
