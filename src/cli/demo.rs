@@ -131,7 +131,7 @@ impl Demo {
         let call = Call::write("initialising the cluster", "stampede status", "stampede demo");
         let first = Servers { addresses: self.admins().addresses[..1].to_vec(), ..self.admins() };
         let init = InitRequest { cluster_name: "demo".to_owned() };
-        first.call(&call, async |to| Client::new(to.channel()).init(to.request(init.clone())).await).await?;
+        first.send(&call, Client::init, &init).await?;
         let call = Call::write("opening a series", "stampede series list", "stampede demo");
         let series = OpenSeriesRequest {
             series_code: SERIES.to_owned(),
@@ -141,7 +141,7 @@ impl Demo {
             payment_window_ms: 24 * 60 * 60 * 1_000,
             floor: None,
         };
-        self.admins().call(&call, async |to| Client::new(to.channel()).open_series(to.request(series.clone())).await).await?;
+        self.admins().send(&call, Client::open_series, &series).await?;
         print_line(&instructions(&self.folder, self.port_base));
         self.watch().await
     }

@@ -79,14 +79,13 @@ pub(crate) async fn stream_records(
 ) -> Result<(), Failure> {
     let call = Call::read("reading the length of the log");
     let admins = global.admins();
-    let status = admins.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
+    let status = admins.send(&call, Client::get_status, &GetStatusRequest {});
     let progress = Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
     let mut next = first;
     loop {
         let call = Call::read("exporting the audit records");
         let request = ExportAuditRequest { from_index: next };
-        let mut records =
-            global.admins().call(&call, async |to| Client::new(to.channel()).export_audit(to.request(request)).await).await?;
+        let mut records = global.admins().send(&call, Client::export_audit, &request).await?;
         let before = next;
         match consume_stream(global, &mut records, &mut next, &progress, &mut take).await? {
             StreamEnd::Complete => break,

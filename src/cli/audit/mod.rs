@@ -80,8 +80,7 @@ pub(super) async fn run(global: &Global, command: AuditCommand) -> Result<(), Fa
 async fn head(global: &Global) -> Result<(), Failure> {
     let call = Call::read("reading the newest audit record");
     let admins = global.admins();
-    let status =
-        admins.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await?;
+    let status = admins.send(&call, Client::get_status, &GetStatusRequest {}).await?;
     if status.audit_head.is_empty() {
         let message = format!("node {} could not read its ledger in time", status.node_id);
         return Err(Failure::new(Code::TimedOut, message, "retry, or specify another node with --admin"));

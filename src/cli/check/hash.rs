@@ -32,11 +32,11 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
 async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failure> {
     let servers = global.admin_at(address);
     let call = Call::read("reading the status");
-    let status = servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
+    let status = servers.send(&call, Client::get_status, &GetStatusRequest {});
     let status = status.await?;
     let call = Call::read("reading the digests");
     let all = ListDigestsRequest { from_index: 0 };
-    let listed = servers.call(&call, async |to| Client::new(to.channel()).list_digests(to.request(all)).await).await?;
+    let listed = servers.send(&call, Client::list_digests, &all).await?;
     let digests = listed.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
     Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests })
 }

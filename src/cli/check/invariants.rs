@@ -91,10 +91,7 @@ fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<Str
 /// the rest of the stream is not needed.
 async fn header(global: &Global) -> Result<ScanHeader, Failure> {
     let call = Call::read("scanning the ledger");
-    let mut items = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).scan_ledger(to.request(ScanLedgerRequest {})).await)
-        .await?;
+    let mut items = global.admins().send(&call, Client::scan_ledger, &ScanLedgerRequest {}).await?;
     match items.message().await.map(|item| item.and_then(|item| item.item)) {
         Ok(Some(Item::Header(header))) => Ok(header),
         Ok(_) => Err(failed("the ledger scan has no header".to_owned())),

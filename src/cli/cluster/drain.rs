@@ -76,5 +76,5 @@ async fn set_drained(global: &Global, address: &str, drained: bool, again: Strin
     let call = Call::write("setting the drain state", "stampede status", again);
     let servers = global.admin_at(address);
     let message = SetDrainedRequest { drained };
-    servers.call(&call, async |to| Client::new(to.channel()).set_drained(to.request(message)).await).await.map(drop)
+    servers.send(&call, Client::set_drained, &message).await.map(drop)
 }

@@ -57,7 +57,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     let message = InitRequest { cluster_name: args.name.clone().unwrap_or_default() };
     let deadline = Instant::now() + global.timeout;
     let made = loop {
-        let made = servers.call(&call, async |to| Client::new(to.channel()).init(to.request(message.clone())).await).await;
+        let made = servers.send(&call, Client::init, &message).await;
         // These failures had no effect, and may only mean that a member is not running yet.
         let may_pass = made.as_ref().is_err_and(|failure| matches!(failure.code, Code::Unreachable | Code::Failed));
         if !args.wait || !may_pass || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
@@ -130,7 +130,7 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     let again = to.map_or("stampede leader transfer".to_owned(), |to| format!("stampede leader transfer --to {to}"));
     let call = Call::write("transferring leadership", "stampede leader show", again);
     let message = TransferLeaderRequest { to_node_id: to.unwrap_or(0) };
-    let moved = servers.call(&call, async |to| Client::new(to.channel()).transfer_leader(to.request(message)).await).await?;
+    let moved = servers.send(&call, Client::transfer_leader, &message).await?;
     Ok(moved.leader_id)
 }
 

@@ -10,8 +10,7 @@ use tokio::time::{Instant, sleep};
 use crate::cli::Global;
 use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
-use crate::cli::ledger::order::short_name;
-use crate::cli::output::{self, Record, note};
+use crate::cli::output::{self, Record, note, short_name};
 use crate::cli::values;
 use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::operations::exit::{Code, Failure};
@@ -216,7 +215,7 @@ pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatu
 pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
     let call = Call::read("reading the status");
     let servers = Servers { timeout: within, ..global.admin_at(address) };
-    servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await
+    servers.send(&call, Client::get_status, &GetStatusRequest {}).await
 }
 
 #[cfg(test)]

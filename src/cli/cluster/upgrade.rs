@@ -31,8 +31,7 @@ pub(crate) async fn run(global: &Global, command: UpgradeCommand) -> Result<(), 
 async fn status(global: &Global) -> Result<(), Failure> {
     let (servers, call) = (global.admins(), Call::read("reading the feature levels"));
     let message = GetUpgradeStatusRequest {};
-    let status =
-        servers.call(&call, async |to| Client::new(to.channel()).get_upgrade_status(to.request(message)).await).await?;
+    let status = servers.send(&call, Client::get_upgrade_status, &message).await?;
     let members = status.members.iter().map(describe).collect();
     if matches!(global.output, Format::Table | Format::Csv) {
         output::print_records(global.output, &["node", "role", "supported_level", "data_level"], members);
@@ -71,7 +70,7 @@ fn next_step(status: &GetUpgradeStatusResponse) -> String {
 async fn finalize(global: &Global) -> Result<(), Failure> {
     let call = Call::write("finalizing the upgrade", "stampede upgrade status", "stampede upgrade finalize");
     let (servers, message) = (global.admins(), FinalizeUpgradeRequest {});
-    let raised = servers.call(&call, async |to| Client::new(to.channel()).finalize_upgrade(to.request(message)).await).await?;
+    let raised = servers.send(&call, Client::finalize_upgrade, &message).await?;
     output::print_record(global.output, vec![("previous_level", json!(raised.previous_level)), ("level", json!(raised.level))]);
     Ok(())
 }

@@ -6,6 +6,7 @@
 
 pub(super) mod addresses;
 mod advice;
+mod clients;
 pub(super) mod credentials;
 pub(super) mod resolve;
 
@@ -18,6 +19,7 @@ use tonic::{Code as GrpcCode, Request, Response, Status};
 use tonic_types::StatusExt;
 
 use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice};
+use self::clients::Client;
 use self::credentials::Credentials;
 use crate::domain::Refusal;
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
@@ -118,6 +120,16 @@ impl Attempts {
 }
 
 impl Servers {
+    /// Sends `message` to a method such as `Client::place_order`, with the retries of [`Self::call`].
+    pub(super) async fn send<C: Client, Q: Clone, T>(
+        &self,
+        call: &Call,
+        method: impl AsyncFn(&mut C, Request<Q>) -> Result<Response<T>, Status>,
+        message: &Q,
+    ) -> Result<T, Failure> {
+        self.call(call, async |to| method(&mut C::over(to.channel()), to.request(message.clone())).await).await
+    }
+
     /// # Errors
     /// Fails if a server refuses the call or none responds. The exit code says whether the call may
     /// have taken effect.

@@ -100,8 +100,7 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
     let apart = i64::try_from(args.metrics_apart.as_millis()).unwrap_or(i64::MAX);
     let request = CollectDebugFilesRequest { unredacted: args.unredacted, metrics_apart_ms: apart };
     let call = Call::read("collecting diagnostics");
-    let mut parts =
-        servers.call(&call, async |to| Client::new(to.channel()).collect_debug_files(to.request(request)).await).await?;
+    let mut parts = servers.send(&call, Client::collect_debug_files, &request).await?;
     let broken_off =
         |cause: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {cause}"), "run the command again");
     let (mut files, mut bytes) = (Files::new(), 0);

@@ -70,14 +70,12 @@ async fn get_or_set(global: &Global, address: &str, set: Option<&SetLogLevelRequ
     let level = match set {
         None => {
             let call = Call::read("reading the log level");
-            let got = servers
-                .call(&call, async |to| Client::new(to.channel()).get_log_level(to.request(GetLogLevelRequest {})).await);
+            let got = servers.send(&call, Client::get_log_level, &GetLogLevelRequest {});
             got.await?.level
         }
         Some(message) => {
             let call = Call::write("setting the log level", "stampede log-level show", "the same command");
-            let set =
-                servers.call(&call, async |to| Client::new(to.channel()).set_log_level(to.request(message.clone())).await);
+            let set = servers.send(&call, Client::set_log_level, message);
             set.await?.level
         }
     };

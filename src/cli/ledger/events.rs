@@ -9,11 +9,10 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use super::order::short_name;
 use super::payment::{correct, reverse};
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::output::{self, note};
+use crate::cli::output::{self, note, short_name};
 use crate::input::typed;
 use crate::limits::WATCH_PROGRESS_INTERVAL;
 use crate::operations::exit::Failure;
@@ -83,7 +82,7 @@ pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure
 
 async fn watch(global: &Global, request: &WatchLedgerRequest) -> Result<Streaming<WatchLedgerResponse>, Failure> {
     let call = Call::read("watching the ledger");
-    global.admins().call(&call, async |to| Client::new(to.channel()).watch_ledger(to.request(request.clone())).await).await
+    global.admins().send(&call, Client::watch_ledger, request).await
 }
 
 /// # Errors

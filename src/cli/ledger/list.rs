@@ -6,12 +6,11 @@ use clap::{Args, ValueEnum};
 use serde_json::json;
 use tonic::{Response, Status};
 
-use super::order::short_name;
 use super::payment;
 use crate::cli::Global;
 use crate::cli::connection::{Attempt, Call, Servers};
 use crate::cli::output::pages::{self, Page, Printed, page_size};
-use crate::cli::output::{Record, counted, note};
+use crate::cli::output::{Record, counted, note, short_name};
 use crate::cli::values::PeriodArgs;
 use crate::input::typed;
 use crate::operations::exit::Failure;

@@ -13,3 +13,20 @@ pub(super) mod settings;
 pub(super) mod stamp;
 pub(super) mod void;
 pub(super) mod webhook;
+
+use serde_json::json;
+
+use super::output::Record;
+use crate::proto::v1::Receipt;
+
+/// Returns the fields with which the output of every write ends.
+fn describe_receipt(receipt: Option<Receipt>) -> Record {
+    let receipt = receipt.unwrap_or_default();
+    let position = receipt.position.unwrap_or_default();
+    vec![
+        ("log_index", json!(position.log_index)),
+        ("offset", json!(position.offset)),
+        ("replayed", json!(receipt.replayed)),
+        ("term", json!(receipt.term)),
+    ]
+}

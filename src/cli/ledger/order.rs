@@ -4,20 +4,20 @@
 //! whatever happens to the connection.
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 use uuid::Uuid;
 
-use super::{list, payment, void};
+use super::{describe_receipt, list, payment, void};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record, note, rupiah};
+use crate::cli::output::{self, Format, Record, note, rupiah, short_name};
 use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{
     CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome, PlaceOrderRequest,
-    ReadConsistency, Receipt, RecordPaymentRequest, SerialRange,
+    ReadConsistency, RecordPaymentRequest, SerialRange,
 };
 
 #[derive(Debug, Subcommand)]
@@ -142,10 +142,7 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
         series_code: args.series,
         quantity: args.quantity,
     };
-    let placed = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).place_order(to.request(message.clone())).await)
-        .await?;
+    let placed = global.servers().send(&call, Client::place_order, &message).await?;
     let mut record = vec![
         ("order_id", json!(order_id)),
         ("amount_idr", json!(placed.amount_idr)),
@@ -190,10 +187,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
         fee_idr,
         ..RecordPaymentRequest::default()
     };
-    let recorded = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(message.clone())).await)
-        .await?;
+    let recorded = global.servers().send(&call, Client::record_payment, &message).await?;
     let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
     if outcome != PaymentOutcome::Applied {
         note!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
@@ -255,17 +249,14 @@ pub(crate) async fn get(global: &Global, order_id: Uuid, is_stale: bool) -> Resu
     let consistency = if is_stale { ReadConsistency::Stale } else { ReadConsistency::Linearizable };
     let message = GetOrderRequest { order_id: order_id.to_string(), consistency: consistency.into() };
     let call = Call::read("reading the order");
-    global.servers().call(&call, async |to| Client::new(to.channel()).get_order(to.request(message.clone())).await).await
+    global.servers().send(&call, Client::get_order, &message).await
 }
 
 async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
     let again = format!("stampede order cancel {order_id}");
     let call = Call::write("cancelling the order", format!("stampede order get {order_id}"), again);
     let message = CancelOrderRequest { order_id: order_id.to_string() };
-    let cancelled = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).cancel_order(to.request(message.clone())).await)
-        .await?;
+    let cancelled = global.servers().send(&call, Client::cancel_order, &message).await?;
     let mut record = vec![("order_id", json!(order_id.to_string())), ("state", json!("cancelled"))];
     record.extend(describe_receipt(cancelled.receipt));
     Ok(record)
@@ -318,22 +309,6 @@ fn describe_serials(serials: Option<SerialRange>) -> Record {
         ("first_number", json!(serials.as_ref().map(|range| range.first_number))),
         ("codes", json!(serials.map(|range| range.codes).unwrap_or_default())),
     ]
-}
-
-pub(crate) fn describe_receipt(receipt: Option<Receipt>) -> Record {
-    let receipt = receipt.unwrap_or_default();
-    let position = receipt.position.unwrap_or_default();
-    vec![
-        ("log_index", json!(position.log_index)),
-        ("offset", json!(position.offset)),
-        ("replayed", json!(receipt.replayed)),
-        ("term", json!(receipt.term)),
-    ]
-}
-
-/// Shortens an enum name: `ORDER_STATE_ISSUED` becomes `issued`.
-pub(crate) fn short_name(name: &str, prefix: &str) -> Value {
-    json!(name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase())
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use futures_util::future::OptionFuture;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
+use super::describe_receipt;
 use super::list::each_payment;
-use super::order::describe_receipt;
 use super::payment::{PaymentArgs, reason};
 use crate::cli::Global;
 use crate::cli::connection::Call;
@@ -119,9 +119,7 @@ async fn list(global: &Global, args: ListArgs) -> Result<(), Failure> {
     let (mut left, mut sum) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64);
     let page = async |page_token| {
         let message = ListRefundsDueRequest { page_size: page_size(limit.filter(|_| !is_filtered)), page_token };
-        let mut page = servers
-            .call(&call, async |to| Client::new(to.channel()).list_refunds_due(to.request(message.clone())).await)
-            .await?;
+        let mut page = servers.send(&call, Client::list_refunds_due, &message).await?;
         page.refunds.retain(is_wanted);
         // Leave out the extra record that is fetched only to detect that there are more.
         sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
@@ -151,7 +149,7 @@ async fn send(global: &Global, message: &SettleRefundRequest) -> Result<SettleRe
     let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = message;
     let again = format!("stampede refund settle {gateway}/{payment_id} --amount-idr {amount_idr} --reference {reference}");
     let call = Call::write("settling the refund", "stampede refund list", again);
-    global.admins().call(&call, async |to| Client::new(to.channel()).settle_refund(to.request(message.clone())).await).await
+    global.admins().send(&call, Client::settle_refund, message).await
 }
 
 fn describe_payout(payout: &SettleRefundRequest) -> Record {

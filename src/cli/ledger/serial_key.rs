@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use serde_json::json;
 
-use super::order::describe_receipt;
+use super::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::output::{self, Record, note};
@@ -37,7 +37,7 @@ pub(crate) async fn run(global: &Global, command: SerialKeyCommand) -> Result<()
 
 async fn status(global: &Global) -> Result<(), Failure> {
     let (servers, call, message) = (global.admins(), Call::read("reading the serial keys"), GetSerialKeysRequest {});
-    let status = servers.call(&call, async |to| Client::new(to.channel()).get_serial_keys(to.request(message)).await).await?;
+    let status = servers.send(&call, Client::get_serial_keys, &message).await?;
     output::print_records(global.output, &COLUMNS, rows(&status));
     for member in status.members.iter().filter(|member| !member.problem.is_empty()) {
         note!("warning: the serial keys of node {} are not known: {}", member.node_id, member.problem);
@@ -71,8 +71,7 @@ async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
     let again = format!("stampede serial-key rotate {key_check}");
     let (servers, call) = (global.admins(), Call::write("rotating the serial key", "stampede serial-key status", again));
     let message = RotateSerialKeyRequest { key_check };
-    let rotated =
-        servers.call(&call, async |to| Client::new(to.channel()).rotate_serial_key(to.request(message.clone())).await).await?;
+    let rotated = servers.send(&call, Client::rotate_serial_key, &message).await?;
     let rotation = rotated.rotation.unwrap_or_default();
     let mut record = vec![("from_key_check", json!(rotation.from_key_check)), ("to_key_check", json!(rotation.to_key_check))];
     record.extend(describe_receipt(rotated.receipt));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::order::describe_receipt;
+use super::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
@@ -108,10 +108,7 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         // An older node would ignore the floor, and issue the numbers below it.
         require_floors(global).await?;
     }
-    let opened = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).open_series(to.request(message.clone())).await)
-        .await?;
+    let opened = global.admins().send(&call, Client::open_series, &message).await?;
     let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
     record.extend(describe_receipt(opened.receipt));
     output::print_record(global.output, record);
@@ -122,18 +119,14 @@ async fn require_floors(global: &Global) -> Result<(), Failure> {
     let call = Call::read("reading the feature level");
     let admins = global.admins();
     let request = GetUpgradeStatusRequest {};
-    let status =
-        admins.call(&call, async |to| MemberServiceClient::new(to.channel()).get_upgrade_status(to.request(request)).await);
+    let status = admins.send(&call, MemberServiceClient::get_upgrade_status, &request);
     let level = FeatureLevel(status.await?.level);
     level.require(FeatureLevel::ONE).map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
 }
 
 async fn list(global: &Global) -> Result<(), Failure> {
     let call = Call::read("listing the series");
-    let listed = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).list_series(to.request(ListSeriesRequest {})).await)
-        .await?;
+    let listed = global.admins().send(&call, Client::list_series, &ListSeriesRequest {}).await?;
     let rows = listed.series.into_iter().map(|series| {
         let skipped: u64 = series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
         let taken = [series.issued, series.voided, skipped, series.reserved].into_iter().fold(0, u64::saturating_add);

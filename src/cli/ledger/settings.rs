@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::order::describe_receipt;
+use super::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::output::{self, Format};
@@ -60,10 +60,7 @@ pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
 
 pub(crate) async fn get(global: &Global) -> Result<Policy, Failure> {
     let call = Call::read("reading the policy");
-    let got = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).get_policy(to.request(GetPolicyRequest {})).await)
-        .await?;
+    let got = global.admins().send(&call, Client::get_policy, &GetPolicyRequest {}).await?;
     Ok(got.policy.unwrap_or_default())
 }
 
@@ -82,7 +79,7 @@ async fn set(global: &Global, args: SetArgs) -> Result<output::Record, Failure> 
         window(message.void_window_ms).replace(' ', "")
     );
     let call = Call::write("setting the policy", "stampede settings get", again);
-    let set = global.admins().call(&call, async |to| Client::new(to.channel()).set_policy(to.request(message)).await).await?;
+    let set = global.admins().send(&call, Client::set_policy, &message).await?;
     let mut record = vec![
         ("policy_version", json!(message.version)),
         ("void_refund_percent", json!(message.void_refund_percent)),

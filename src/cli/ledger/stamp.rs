@@ -8,11 +8,11 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use super::order::{describe_receipt, short_name};
+use super::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record};
+use crate::cli::output::{self, Format, Record, short_name};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -163,17 +163,14 @@ async fn apply(global: &Global, source: Source, document: Sha256Digest) -> Resul
         Source::Order(id) => {
             let message = StampDocumentRequest { order_id: id.to_string(), document_sha256 };
             let call = call(id.to_string());
-            let StampDocumentResponse { receipt, series_code, number, code } = servers
-                .call(&call, async |to| Client::new(to.channel()).stamp_document(to.request(message.clone())).await)
-                .await?;
+            let StampDocumentResponse { receipt, series_code, number, code } =
+                servers.send(&call, Client::stamp_document, &message).await?;
             StampFromAccountResponse { receipt, order_id: message.order_id, series_code, number, code }
         }
         Source::Account(account_id) => {
             let call = call(format!("--account {account_id}"));
             let message = StampFromAccountRequest { account_id, document_sha256 };
-            servers
-                .call(&call, async |to| Client::new(to.channel()).stamp_from_account(to.request(message.clone())).await)
-                .await?
+            servers.send(&call, Client::stamp_from_account, &message).await?
         }
     };
     let mut record = vec![
@@ -190,10 +187,7 @@ async fn apply(global: &Global, source: Source, document: Sha256Digest) -> Resul
 
 async fn balance(global: &Global, account_id: String) -> Result<(), Failure> {
     let (call, message) = (Call::read("reading the balance"), GetBalanceRequest { account_id, ..GetBalanceRequest::default() });
-    let found = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).get_balance(to.request(message.clone())).await)
-        .await?;
+    let found = global.servers().send(&call, Client::get_balance, &message).await?;
     let of_series = |SeriesBalance { series_code, unused }| match global.output {
         Format::Json | Format::Yaml => json!({"series": series_code, "unused": unused}),
         Format::Table | Format::Csv => json!(format!("{series_code}={unused}")),
@@ -244,7 +238,7 @@ async fn look_up(global: &Global, code: &str, document: Option<Sha256Digest>) ->
     let document_sha256 = document.map_or_else(Vec::new, |digest| digest.to_vec());
     let message = VerifySerialRequest { code: code.to_owned(), document_sha256, ..VerifySerialRequest::default() };
     let call = Call::read("looking up the code");
-    global.servers().call(&call, async |to| Client::new(to.channel()).verify_serial(to.request(message.clone())).await).await
+    global.servers().send(&call, Client::verify_serial, &message).await
 }
 
 /// Returns the printed spelling of a genuine code, and any other as it was typed.

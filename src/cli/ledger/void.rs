@@ -7,8 +7,7 @@ use clap::Args;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::order::{self, describe_receipt};
-use super::{payment, settings};
+use super::{describe_receipt, order, payment, settings};
 use crate::cli::Global;
 use crate::cli::connection::{self, Call};
 use crate::cli::output::{self, Record, date, rupiah};
@@ -65,12 +64,9 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     }
     let message = VoidOrderRequest { order_id: order_id.to_string() };
     let voided = if args.seller_fault {
-        let send = async |to: connection::Attempt| {
-            PaymentServiceClient::new(to.channel()).void_for_seller_fault(to.request(message.clone())).await
-        };
-        global.admins().call(&call, send).await?
+        global.admins().send(&call, PaymentServiceClient::void_for_seller_fault, &message).await?
     } else {
-        global.servers().call(&call, async |to| Client::new(to.channel()).void_order(to.request(message.clone())).await).await?
+        global.servers().send(&call, Client::void_order, &message).await?
     };
     let mut record =
         vec![("order_id", json!(order_id.to_string())), ("state", json!("voided")), ("refund_idr", json!(voided.refund_idr))];

@@ -134,6 +134,11 @@ fn text(name: &str, value: &Value) -> String {
     }
 }
 
+/// Shortens an enum name: `ORDER_STATE_ISSUED` becomes `issued`.
+pub(super) fn short_name(name: &str, prefix: &str) -> Value {
+    name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase().into()
+}
+
 /// Formats a time as RFC 3339 in UTC, to the second. Returns `None` after the year 9999.
 pub(super) fn date(unix_ms: u64) -> Option<String> {
     const YEAR_10000_MS: u64 = 253_402_300_800_000;

@@ -75,8 +75,7 @@ async fn create(global: &Global, holder: KeyHolder, file: Option<&Path>) -> Resu
         holder: Some(holder.clone()),
     };
     let call = Call::write("creating the key", "stampede key list", format!("stampede key revoke {id}, then create another"));
-    let created =
-        global.admins().call(&call, async |to| Client::new(to.channel()).create_key(to.request(message.clone())).await).await;
+    let created = global.admins().send(&call, Client::create_key, &message).await;
     if let (Err(failure), Some(file)) = (&created, file)
         && failure.code != Code::OutcomeUnknown
     {
@@ -104,8 +103,7 @@ fn describe(id: &str, credential: &str, holder: Option<KeyHolder>) -> Record {
 
 async fn list(global: &Global) -> Result<(), Failure> {
     let (servers, call) = (global.admins(), Call::read("listing the keys"));
-    let listed =
-        servers.call(&call, async |to| Client::new(to.channel()).list_keys(to.request(ListKeysRequest {})).await).await?;
+    let listed = servers.send(&call, Client::list_keys, &ListKeysRequest {}).await?;
     let with_state = |mut record: Record, created: Value, is_revoked: bool| {
         record.extend([("created_at_ms", created), ("revoked", json!(is_revoked))]);
         record
@@ -133,7 +131,7 @@ async fn revoke(global: &Global, text: &str) -> Result<(), Failure> {
         .map_err(|_| Failure::new(Code::Usage, "a key's id has 16 hexadecimal digits", "see `stampede key list`"))?;
     let call = Call::write("revoking the key", "stampede key list", format!("stampede key revoke {}", hex::encode(id)));
     let message = RevokeKeyRequest { key_id: id.to_vec() };
-    global.admins().call(&call, async |to| Client::new(to.channel()).revoke_key(to.request(message.clone())).await).await?;
+    global.admins().send(&call, Client::revoke_key, &message).await?;
     output::print_record(global.output, vec![("id", json!(hex::encode(id))), ("revoked", json!(true))]);
     Ok(())
 }
@@ -144,10 +142,7 @@ async fn revoke_certificate(global: &Global, path: &Path) -> Result<(), Failure>
         tls_dir::certificates(&file).map_err(|problem| Failure::new(Code::Usage, problem, "pass the client's tls.crt"))?;
     let call = Call::write("revoking the certificate", "stampede key list", "repeat the command");
     let message = RevokeCertificateRequest { certificate: chain[0].to_vec() };
-    global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).revoke_certificate(to.request(message.clone())).await)
-        .await?;
+    global.admins().send(&call, Client::revoke_certificate, &message).await?;
     output::print_record(global.output, vec![("file", json!(file.display().to_string())), ("revoked", json!(true))]);
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! `member list|add|promote|remove|replace|set-address`: cluster membership.
 //!
 //! The cluster holds all state and every step is idempotent, so an interrupted command can simply
-//! be run again.
+//! be run again. Only the leader serves these calls: other nodes return `NOT_LEADER`, and the next
+//! address is tried.
 
 mod plan;
 mod replace;
@@ -11,15 +12,14 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use tonic::{Request, Response, Status};
 
 use crate::cli::Global;
-use crate::cli::connection::{Attempt, Call, Servers};
+use crate::cli::connection::{Call, Servers};
 use crate::cli::help::examples;
 use crate::cli::output::{self, Record, note};
 use crate::cli::values;
 use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::member_service_client::MemberServiceClient;
+use crate::proto::admin::member_service_client::MemberServiceClient as Client;
 use crate::proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, MemberPlan, PromoteMemberRequest,
     RemoveMemberRequest,
@@ -27,8 +27,6 @@ use crate::proto::admin::{
 use crate::proto::raft::JoinToken;
 use crate::transport::peers::token;
 use plan::Confirmation;
-
-type Client = MemberServiceClient<tonic::transport::Channel>;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MemberCommand {
@@ -91,24 +89,9 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
     }
 }
 
-/// Calls the leader. Other nodes return `NOT_LEADER`, and the next address is tried.
-async fn call_leader<Q: Clone, A>(
-    servers: &Servers,
-    call: &Call,
-    message: Q,
-    send: impl AsyncFn(Client, Request<Q>) -> Result<Response<A>, Status>,
-) -> Result<A, Failure> {
-    servers
-        .call(call, async |to: Attempt| {
-            let request = to.request(message.clone());
-            send(Client::new(to.channel()), request).await
-        })
-        .await
-}
-
 async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
     let call = Call::read("listing the members");
-    call_leader(servers, &call, ListMembersRequest {}, async |mut client, request| client.list_members(request).await).await
+    servers.send(&call, Client::list_members, &ListMembersRequest {}).await
 }
 
 async fn show(global: &Global) -> Result<(), Failure> {
@@ -169,8 +152,7 @@ async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String,
         valid_for_ms: i64::try_from(valid_for.as_millis()).unwrap_or(i64::MAX),
     };
     let call = Call::write("creating a join token", "stampede member list", "stampede member add");
-    let made =
-        call_leader(servers, &call, message, async |mut client, request| client.create_join_token(request).await).await?;
+    let made = servers.send(&call, Client::create_join_token, &message).await?;
     let text = token::encode(&JoinToken {
         cluster_id: made.cluster_id,
         cluster_name: made.cluster_name,
@@ -186,7 +168,7 @@ async fn promote(global: &Global, args: &PromoteArgs) -> Result<(), Failure> {
     let call = Call::write("promoting the node", "stampede member list", again);
     let message = PromoteMemberRequest { node_id: args.node_id, dry_run: args.dry_run };
     let servers = global.admins();
-    let made = call_leader(&servers, &call, message, async |mut client, request| client.promote_member(request).await).await?;
+    let made = servers.send(&call, Client::promote_member, &message).await?;
     print(global, args.node_id, made.plan, args.dry_run);
     Ok(())
 }
@@ -198,7 +180,7 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
     let servers = global.admins();
     let send = async |dry_run| {
         let message = RemoveMemberRequest { node_id, dry_run };
-        call_leader(&servers, &call, message, async |mut client, request| client.remove_member(request).await).await
+        servers.send(&call, Client::remove_member, &message).await
     };
     let planned = send(true).await?.plan;
     if args.confirmation.dry_run || planned.as_ref().is_some_and(|plan| plan.was_done) {

@@ -10,7 +10,7 @@ use clap::Args;
 use tokio::time::{Instant, sleep};
 
 use super::plan::{self, Confirmation, NodeOrAddress};
-use super::{call_leader, create_token, list};
+use super::{Client, create_token, list};
 use crate::cli::Global;
 use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
@@ -167,7 +167,7 @@ async fn swap(servers: &Servers, old: u64, new: u64, dry_run: bool) -> Result<Op
     let again = format!("stampede member replace {old} --with {new}");
     let call = Call::write("swapping the nodes", "stampede member list", again);
     let message = ReplaceMemberRequest { old_node_id: old, new_node_id: new, dry_run };
-    let made = call_leader(servers, &call, message, async |mut client, request| client.replace_member(request).await).await?;
+    let made = servers.send(&call, Client::replace_member, &message).await?;
     Ok(made.plan)
 }
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
-use super::call_leader;
+use super::Client;
 use crate::cli::connection::Call;
 use crate::cli::output::note;
 use crate::cli::{ConfigArgs, Global, configuration, output};
@@ -43,8 +43,7 @@ pub(super) async fn run(global: &Global, args: SetAddressArgs) -> Result<(), Fai
     let (peer_address, client_address) = (args.peer.unwrap_or_default(), args.client.unwrap_or_default());
     let message = SetMemberAddressRequest { node_id, peer_address, client_address };
     let servers = global.admins();
-    let set =
-        call_leader(&servers, &call, message, async |mut client, request| client.set_member_address(request).await).await?;
+    let set = servers.send(&call, Client::set_member_address, &message).await?;
     let record = vec![
         ("node", json!(node_id)),
         ("outcome", json!(if set.was_done { "was done before" } else { "done" })),

@@ -219,8 +219,7 @@ async fn sample_all(global: &Global) -> Vec<Sample> {
 async fn metrics(global: &Global, address: &str, within: Duration) -> Result<MetricsPage, Failure> {
     let servers = Servers { timeout: within, ..global.admin_at(address) };
     let call = Call::read("reading the metrics");
-    let got =
-        servers.call(&call, async |to| Client::new(to.channel()).get_metrics(to.request(GetMetricsRequest {})).await).await?;
+    let got = servers.send(&call, Client::get_metrics, &GetMetricsRequest {}).await?;
     Ok(MetricsPage::parse(&got.page))
 }
 

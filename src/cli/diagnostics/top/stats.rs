@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::cli::ledger::order::short_name;
+use crate::cli::output::short_name;
 use crate::counters::quantile;
 use crate::input::metrics_page::MetricsPage;
 use crate::proto::admin::{GetStatusResponse, NodeRole};

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{PaymentArgs, confirm, entry, fetch};
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::ledger::order::describe_receipt;
+use crate::cli::ledger::describe_receipt;
 use crate::cli::output::{self, Record, rupiah};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
@@ -51,10 +51,7 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
     let again = format!("repeat the command with --entry {} --yes", entry(wrong));
     let call = Call::write("correcting the entry", format!("stampede payment get {gateway}/{payment_id}"), again);
     let message = CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
-    let response = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).correct_entry(to.request(message.clone())).await)
-        .await?;
+    let response = global.admins().send(&call, Client::correct_entry, &message).await?;
     let mut record = describe(response.correction.unwrap_or_default());
     record.extend(describe_receipt(response.receipt));
     output::print_record(global.output, record);

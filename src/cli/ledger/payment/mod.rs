@@ -10,7 +10,7 @@ use super::list;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record};
+use crate::cli::output::{self, Format, Record, short_name};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -67,10 +67,7 @@ pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), 
 pub(super) async fn fetch(global: &Global, (gateway, payment_id): (String, String)) -> Result<Payment, Failure> {
     let message = GetPaymentRequest { gateway, payment_id, ..GetPaymentRequest::default() };
     let call = Call::read("reading the payment");
-    let got = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).get_payment(to.request(message.clone())).await)
-        .await?;
+    let got = global.servers().send(&call, Client::get_payment, &message).await?;
     Ok(got.payment.unwrap_or_default())
 }
 
@@ -154,7 +151,7 @@ pub(crate) fn describe(format: Format, payment: Payment) -> Record {
 /// Formats a refund reason: a sentence in a table, otherwise the label value that the metrics use.
 pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
     if format != Format::Table {
-        return super::order::short_name(reason.as_str_name(), "REFUND_REASON_");
+        return short_name(reason.as_str_name(), "REFUND_REASON_");
     }
     json!(match reason {
         RefundReason::Unspecified => "unknown reason: this program is older than the nodes",

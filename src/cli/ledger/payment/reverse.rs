@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{PaymentArgs, confirm, fetch};
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::ledger::order::describe_receipt;
+use crate::cli::ledger::describe_receipt;
 use crate::cli::output::{self, Record, rupiah};
 use crate::input::typed;
 use crate::operations::exit::Failure;
@@ -69,10 +69,7 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
     };
     let (reference, amount) = (args.reference, args.amount_idr.map(Amount::AmountIdr));
     let message = ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
-    let response = global
-        .admins()
-        .call(&call, async |to| Client::new(to.channel()).reverse_payment(to.request(message.clone())).await)
-        .await?;
+    let response = global.admins().send(&call, Client::reverse_payment, &message).await?;
     let mut record = describe(response.reversed.unwrap_or_default());
     record.extend(describe_receipt(response.receipt));
     output::print_record(global.output, record);

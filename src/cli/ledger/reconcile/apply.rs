@@ -21,10 +21,7 @@ use crate::reconciliation::{self, Reconciliation};
 /// Returns whether the ledger recognises a payment by its other ids.
 pub(super) async fn links_ids(global: &Global) -> Result<bool, Failure> {
     let call = Call::read("reading the feature level");
-    let status = global
-        .admins()
-        .call(&call, async |to| AdminServiceClient::new(to.channel()).get_status(to.request(GetStatusRequest {})).await)
-        .await?;
+    let status = global.admins().send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await?;
     Ok(status.level >= 1)
 }
 
@@ -42,10 +39,7 @@ async fn fee_of(global: &Global, request: &RecordPaymentRequest, fee_max_idr: i6
 async fn record(global: &Global, mut request: RecordPaymentRequest, fee_max_idr: i64) -> Result<PaymentOutcome, Failure> {
     request.fee_idr = fee_of(global, &request, fee_max_idr).await?;
     let call = Call::write("recording a payment", "the command without --apply", "repeat the command");
-    let recorded = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await)
-        .await?;
+    let recorded = global.servers().send(&call, Client::record_payment, &request).await?;
     Ok(recorded.outcome())
 }
 

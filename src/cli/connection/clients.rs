@@ -1,0 +1,28 @@
+//! The generated clients, with which [`super::Servers::send`] calls a method by its name.
+
+use tonic::transport::Channel;
+
+use crate::proto::{admin, v1};
+
+pub(crate) trait Client {
+    fn over(channel: Channel) -> Self;
+}
+
+macro_rules! clients {
+    ($($client:ty),+ $(,)?) => {
+        $(impl Client for $client {
+            fn over(channel: Channel) -> Self {
+                Self::new(channel)
+            }
+        })+
+    };
+}
+
+clients!(
+    admin::admin_service_client::AdminServiceClient<Channel>,
+    admin::key_service_client::KeyServiceClient<Channel>,
+    admin::member_service_client::MemberServiceClient<Channel>,
+    admin::payment_service_client::PaymentServiceClient<Channel>,
+    admin::support_service_client::SupportServiceClient<Channel>,
+    v1::issuance_service_client::IssuanceServiceClient<Channel>,
+);
