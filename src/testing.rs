@@ -1,4 +1,4 @@
-//! What the integration tests and the benchmarks need of the crate's private parts. The
-//! compatibility promise does not cover this module.
+//! Private parts of the crate that its integration tests and benchmarks need. The compatibility
+//! promise does not cover this module.
 
 pub use crate::input::metrics_page::MetricsPage;

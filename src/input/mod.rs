@@ -1,4 +1,4 @@
-//! Input layer: parsers of what people type, and of the files that editors, banks and gateways save.
+//! Input layer: parsers of what people type, and of the files that editors and gateways save.
 //!
 //! This file handles plain text, for files, flags and variables alike. Nothing in the layer prints
 //! or knows a command: an error says what is wanted, and the caller adds where the value came from.
