@@ -66,6 +66,12 @@ TYPESCRIPT := $(CACHE)/typescript-$(TYPESCRIPT_VERSION)
 BIOME_VERSION := 2.4.10
 BIOME := $(CACHE)/biome-$(BIOME_VERSION)
 PAGES := src/transport/web
+# The manual's builder and link checker.
+MDBOOK_VERSION := 0.5.2
+MDBOOK := $(CACHE)/mdbook-$(MDBOOK_VERSION)
+LYCHEE_VERSION := 0.23.0
+LYCHEE := $(CACHE)/lychee-$(LYCHEE_VERSION)
+MANUAL := $(CARGO_TARGET_DIR)/manual
 PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
@@ -100,7 +106,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages msrv advisories
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages docs msrv advisories
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -143,7 +149,7 @@ demo: build ## Run a local three-node cluster until Ctrl-C, and print commands t
 cargo: setup ## Run any cargo command with the cached RocksDB (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages ## Check formatting, lints, docs and licences, without changing any file
+verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages docs ## Check formatting, lints, docs and licences, without changing any file
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh
@@ -163,6 +169,11 @@ verify-pages: $(PYTHON_INSTALLED) ## Type-check and lint the web pages and their
 	$(TYPESCRIPT)/bin/node $(TYPESCRIPT)/lib/node_modules/typescript/bin/tsc --project $(PAGES)
 	cd $(PAGES) && $(BIOME)/bin/biome check --error-on-warnings
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache tests/browser
+
+docs: ## Build the manual as a book in target/manual/, and check its links
+	@command -v mdbook >/dev/null || .ci/prebuilt-tool mdbook $(MDBOOK_VERSION) $(MDBOOK) mdbook --version
+	@command -v lychee >/dev/null || .ci/prebuilt-tool lychee $(LYCHEE_VERSION) $(LYCHEE) lychee --version
+	@PATH="$(MDBOOK)/bin:$(LYCHEE)/bin:$$PATH" .ci/book $(MANUAL)
 
 RUST_VERSION_MIN := $(shell sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
 msrv: setup ## Type-check everything with the minimum supported Rust version, which rustup installs
@@ -245,8 +256,8 @@ drill-image: kubectl release ## Build the image of the Helm chart's drill, with 
 	@[ -x "$(KUBECTL)" ] || { echo "There is no kubectl at $(KUBECTL): pass the path of one in KUBECTL." >&2; exit 1; }
 	cluster-config/containers/image.sh $(DRILL_IMAGE) $(PROGRAM)-chaos cluster-config/containers/drill.Dockerfile $(KUBECTL)
 
-dist: release ## Pack both programs with completions, man pages, licences and checksums into target/dist/
-	.ci/dist $(RELEASE) $(CARGO_TARGET_DIR)/dist
+dist: docs release ## Pack both programs with the manual, completions, man pages, licences and checksums into target/dist/
+	.ci/dist $(RELEASE) $(MANUAL) $(CARGO_TARGET_DIR)/dist
 
 INSTALLED := $(CARGO_TARGET_DIR)/installed
 install-check: setup release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill

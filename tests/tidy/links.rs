@@ -4,13 +4,15 @@ use std::path::Path;
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
-use super::source::{CODE, assert_clean, files_under, read, root};
+use super::source::{CODE, assert_clean, entries, files_under, read, root};
 
 /// Inline code that begins with one of these is a path from the repository's root.
 const TOP_FOLDERS: [&str; 8] = ["src/", "chaos/", "tests/", "benches/", "proto/", "docs/", "cluster-config/", ".ci/"];
+const SUMMARY: &str = "docs/SUMMARY.md";
 
 fn pages() -> Vec<String> {
-    files_under(&["README.md", "CONTRIBUTING.md", "docs", "chaos", "cluster-config"], "md")
+    let top_level = entries(".").into_iter().filter(|path| path.ends_with(".md")).map(|path| path.replacen("./", "", 1));
+    top_level.chain(files_under(&["docs", "chaos", "cluster-config", "examples"], "md")).collect()
 }
 
 /// Returns the anchors of a page's headings, as GitHub derives them.
@@ -65,8 +67,23 @@ fn broken_links_anchors_and_paths_are_found() {
 #[test]
 fn readme_lists_every_page() {
     let readme = read("README.md");
-    let missing = files_under(&["docs"], "md").into_iter().filter(|page| !readme.contains(&format!("({page})")));
+    let missing =
+        files_under(&["docs"], "md").into_iter().filter(|page| page != SUMMARY && !readme.contains(&format!("({page})")));
     assert_clean(&missing.map(|page| format!("README.md does not link {page}")).collect::<Vec<_>>());
+}
+
+/// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks, and the
+/// drill tool's README is about its source.
+#[test]
+fn summary_lists_every_page() {
+    let summary = read(SUMMARY);
+    let is_listed = |page: &str| {
+        let link = page.strip_prefix("docs/").map_or_else(|| format!("(../{page})"), |inside| format!("({inside})"));
+        summary.contains(&link)
+    };
+    let is_chapter = |page: &str| page != SUMMARY && !page.contains("/runbooks/") && !page.starts_with("chaos/");
+    let missing = pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page));
+    assert_clean(&missing.map(|page| format!("{SUMMARY} does not list {page}")).collect::<Vec<_>>());
 }
 
 #[test]

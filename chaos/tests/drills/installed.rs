@@ -40,7 +40,11 @@ fn programs(scratch: &Path) -> PathBuf {
 fn install(scratch: &Path) -> PathBuf {
     let (dist, prefix) = (scratch.join("dist"), scratch.join("a prefix"));
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci/dist");
-    let archive = succeeds(Command::new(script).arg(programs(scratch)).arg(&dist));
+    // `make docs` builds and checks the real manual, with tools that this test does not need.
+    let manual = scratch.join("book");
+    fs::create_dir_all(manual.join("docs")).unwrap();
+    fs::write(manual.join("docs/tutorial.html"), "<h1>Tutorial</h1>").unwrap();
+    let archive = succeeds(Command::new(script).arg(programs(scratch)).arg(manual).arg(&dist));
     let archive = archive.trim_end();
     succeeds(Command::new("sha256sum").args(["--check", &format!("{archive}.sha256")]).current_dir(&dist));
     fs::create_dir(&prefix).unwrap();
@@ -62,6 +66,8 @@ fn assert_complete(prefix: &Path) {
         contains("doc/stampede/SHA256SUMS", &format!("  bin/{program}\n"));
     }
     contains("man/man1/stampede-chaos-run.1", r"\-\-fail\-on");
+    contains("doc/stampede/manual/docs/tutorial.html", "<h1>Tutorial</h1>");
+    contains("doc/stampede/docs/tutorial.md", "# Tutorial");
     contains("doc/stampede/LICENSE-MIT", "Permission is hereby granted");
     contains("doc/stampede/LICENSE-APACHE", "Apache License");
     contains("doc/stampede/THIRD-PARTY-LICENSES", "/rocksdb/LICENSE.Apache ====");
