@@ -90,7 +90,9 @@ fn summary_lists_every_page() {
 fn pages_cited_in_code_and_configuration_exist() {
     let places = [&CODE[..], &["proto", "cluster-config"]].concat();
     let mut violations = Vec::new();
-    for path in ["rs", "proto", "toml", "yml"].into_iter().flat_map(|kind| files_under(&places, kind)) {
+    let files = ["rs", "proto", "toml", "yml"].into_iter().flat_map(|kind| files_under(&places, kind));
+    // The recording of a release is never edited, so it cites the pages of its time.
+    for path in files.filter(|path| !path.contains("/released/")) {
         let text = read(&path);
         let words = text.split(|c: char| !c.is_alphanumeric() && !"/-_.".contains(c)).map(|word| word.trim_end_matches('.'));
         let cited = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
