@@ -5,7 +5,7 @@
 //! such as an unknown method or an oversized message, is not counted here.
 
 use std::future::Future;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
@@ -13,6 +13,7 @@ use futures_util::{Stream, StreamExt};
 use tonic::{Code, Status};
 
 use crate::counters::{Counter, Latencies};
+pub use crate::transport::methods::CallMetrics;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
 pub const CODE_NAMES: [&str; 17] = [
@@ -48,8 +49,9 @@ pub struct MethodCalls {
 }
 
 impl MethodCalls {
-    fn new(service: &'static str, method: &'static str, kind: &'static str) -> Self {
-        Self { service, method, kind, started: Counter::default(), handled: Default::default(), took: Latencies::default() }
+    pub(super) fn new(service: &'static str, method: &'static str, kind: &'static str) -> Arc<Self> {
+        let (started, handled, took) = Default::default();
+        Arc::new(Self { service, method, kind, started, handled, took })
     }
 
     #[must_use]
@@ -125,145 +127,18 @@ impl Drop for Call {
     }
 }
 
-macro_rules! methods {
-    ($( $service:literal { $( $field:ident $method:literal $kind:literal; )* } )*) => {
-        /// Every method of every service.
-        #[derive(Debug)]
-        pub struct CallMetrics {
-            $( $( pub $field: Arc<MethodCalls>, )* )*
-            /// Orders refused because their series had too few stamps left. They end with
-            /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
-            pub stock_exhausted: Counter,
-            /// Connections to the client port that were closed at the connection limit.
-            pub client_connections_turned_away: Counter,
-            of_drills: OnceLock<Arc<Self>>,
-        }
-
-        impl CallMetrics {
-            #[must_use]
-            pub fn new() -> Arc<Self> {
-                Arc::new(Self {
-                    $( $( $field: Arc::new(MethodCalls::new($service, $method, $kind)), )* )*
-                    stock_exhausted: Counter::default(),
-                    client_connections_turned_away: Counter::default(),
-                    of_drills: OnceLock::new(),
-                })
-            }
-
-            /// The calls of drills are counted apart, so that the SLIs describe real customers.
-            #[must_use]
-            pub fn of_drills(&self) -> &Arc<Self> {
-                self.of_drills.get_or_init(Self::new)
-            }
-
-            #[must_use]
-            pub fn all(&self) -> Vec<&MethodCalls> {
-                vec![ $( $( &self.$field, )* )* ]
-            }
-        }
-    };
-}
-
-methods! {
-    "stampede.v1.IssuanceService" {
-        place_order "PlaceOrder" "unary";
-        record_payment "RecordPayment" "unary";
-        cancel_order "CancelOrder" "unary";
-        void_order "VoidOrder" "unary";
-        stamp_document "StampDocument" "unary";
-        stamp_from_account "StampFromAccount" "unary";
-        get_order "GetOrder" "unary";
-        get_payment "GetPayment" "unary";
-        list_account_orders "ListAccountOrders" "unary";
-        get_balance "GetBalance" "unary";
-        get_stock "GetStock" "unary";
-        verify_serial "VerifySerial" "unary";
-        submit_batch "SubmitBatch" "unary";
-        submit_stream "SubmitStream" "bidi_stream";
-    }
-    "stampede.v1.StampService" {
-        check_stamp "CheckStamp" "unary";
-        get_stamp_qr "GetStampQr" "unary";
-    }
-    "stampede.admin.v1.AdminService" {
-        init "Init" "unary";
-        get_status "GetStatus" "unary";
-        transfer_leader "TransferLeader" "unary";
-        set_drained "SetDrained" "unary";
-        trigger_snapshot "TriggerSnapshot" "unary";
-        open_series "OpenSeries" "unary";
-        list_series "ListSeries" "unary";
-        get_serial_keys "GetSerialKeys" "unary";
-        rotate_serial_key "RotateSerialKey" "unary";
-        set_policy "SetPolicy" "unary";
-        get_policy "GetPolicy" "unary";
-        settle_refund "SettleRefund" "unary";
-        list_refunds_due "ListRefundsDue" "unary";
-        list_orders "ListOrders" "unary";
-        list_payments "ListPayments" "unary";
-        scan_ledger "ScanLedger" "server_stream";
-        export_log "ExportLog" "server_stream";
-        export_audit "ExportAudit" "server_stream";
-        watch_ledger "WatchLedger" "server_stream";
-        list_digests "ListDigests" "unary";
-    }
-    "stampede.admin.v1.MemberService" {
-        list_members "ListMembers" "unary";
-        create_join_token "CreateJoinToken" "unary";
-        promote_member "PromoteMember" "unary";
-        remove_member "RemoveMember" "unary";
-        replace_member "ReplaceMember" "unary";
-        set_member_address "SetMemberAddress" "unary";
-        get_upgrade_status "GetUpgradeStatus" "unary";
-        finalize_upgrade "FinalizeUpgrade" "unary";
-    }
-    "stampede.admin.v1.PaymentService" {
-        reverse_payment "ReversePayment" "unary";
-        correct_entry "CorrectEntry" "unary";
-        void_for_seller_fault "VoidForSellerFault" "unary";
-    }
-    "stampede.admin.v1.DrillLedgerService" {
-        get_webhook_secret "GetWebhookSecret" "unary";
-    }
-    "stampede.admin.v1.KeyService" {
-        create_key "CreateKey" "unary";
-        list_keys "ListKeys" "unary";
-        revoke_key "RevokeKey" "unary";
-        revoke_certificate "RevokeCertificate" "unary";
-    }
-    "stampede.admin.v1.SupportService" {
-        get_log_level "GetLogLevel" "unary";
-        set_log_level "SetLogLevel" "unary";
-        get_metrics "GetMetrics" "unary";
-        collect_debug_files "CollectDebugFiles" "server_stream";
-    }
-    "stampede.admin.v1.ConsoleService" {
-        get_cluster "GetCluster" "unary";
-        get_money "GetMoney" "unary";
-        search "Search" "unary";
-    }
-    "stampede.admin.v1.BackupService" {
-        read_backup "ReadBackup" "bidi_stream";
-    }
-    "stampede.raft.v1.PeerService" {
-        identify "Identify" "unary";
-        join "Join" "unary";
-        admit "Admit" "unary";
-        append "Append" "bidi_stream";
-        vote "Vote" "unary";
-        pre_vote "PreVote" "unary";
-        install_snapshot "InstallSnapshot" "client_stream";
-        transfer_snapshot "TransferSnapshot" "bidi_stream";
-        peer_transfer_leader "TransferLeader" "unary";
-        propose "Propose" "unary";
-        read_index "ReadIndex" "unary";
-        digest "Digest" "unary";
-        level "Level" "unary";
-        summary "Summary" "unary";
-    }
-}
-
 impl CallMetrics {
+    #[must_use]
+    pub fn all(&self) -> Vec<&MethodCalls> {
+        self.iter().map(Arc::as_ref).collect()
+    }
+
+    /// Returns the metrics of a request path, `/SERVICE/METHOD`.
+    pub(super) fn find(&self, path: &str) -> Option<&Arc<MethodCalls>> {
+        let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+        self.iter().find(|calls| calls.method == method && calls.service == service)
+    }
+
     /// The methods whose latency is that of one client request.
     pub(super) fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
         self.all().into_iter().filter(|method| method.service == self.place_order.service && method.kind == "unary")

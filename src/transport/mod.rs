@@ -16,7 +16,8 @@
 //! - [`server`]: sets up the gRPC ports, with health checks and reflection.
 //! - `connection`: accepts connections, serves HTTP/1.1 and HTTP/2, and bounds send buffers.
 //! - `rest`: turns a REST request into a gRPC call, and serves the pages of `web`.
-//! - [`security`]: TLS, authentication, and the table of who may call what.
+//! - `methods`: the one table of each method's roles, priority, route and metric labels.
+//! - [`security`]: TLS, authentication, and the check of each call against that table.
 //! - `admission`: admission control, with concurrency limits, body limits and load shedding.
 //! - [`wire`]: deadlines, request validation and conversion to protobuf messages.
 //! - [`handler`]: the one path of every write and read, which ends at a [`LedgerNode`].
@@ -33,6 +34,7 @@ pub mod gateways;
 pub mod handler;
 pub mod issuance;
 pub mod ledger_node;
+mod methods;
 pub mod metrics;
 pub mod peer_service;
 pub mod peers;
@@ -40,11 +42,11 @@ mod repeats;
 mod rest;
 pub mod security;
 pub mod server;
-pub(crate) mod throttle;
 mod web;
 pub mod wire;
 
 pub use connection::listener::Listener;
+pub(crate) use connection::throttle::Throttle;
 pub use handler::{Handler, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
 pub use metrics::CallMetrics;

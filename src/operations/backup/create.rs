@@ -13,7 +13,7 @@ use super::{Amount, Observer};
 use crate::limits::{BACKUP_READ_BYTES_MAX, BACKUP_READS_PER_SECOND};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::{BackupHeader, BackupRange};
-use crate::transport::throttle::Throttle;
+use crate::transport::Throttle;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Options {

@@ -22,9 +22,9 @@ use crate::limits::{
     ARCHIVE_SEGMENT_BYTES, BACKUP_CLOCK_TOLERANCE, BACKUP_POLL_INTERVAL, BACKUP_RETRY_DELAY, CALL_DEADLINE_DEFAULT,
 };
 use crate::operations::exit::{Code, Failure};
+use crate::transport::Throttle;
 use crate::transport::admin::backup::BackupSource;
 use crate::transport::errors;
-use crate::transport::throttle::Throttle;
 
 /// Settings and results of the schedule, for the metrics. Times are Unix milliseconds, 0 if unknown.
 #[derive(Debug, Default)]

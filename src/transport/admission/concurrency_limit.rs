@@ -44,19 +44,6 @@ impl CallKind {
         Self::Public,
     ];
 
-    /// Classifies a call by the method name in its path.
-    pub(crate) fn from_method(method: &str) -> Self {
-        match method {
-            "RecordPayment" => Self::Confirmation,
-            "CancelOrder" | "VoidOrder" | "StampDocument" | "StampFromAccount" => Self::Stamping,
-            "PlaceOrder" => Self::NewOrder,
-            "SubmitBatch" => Self::Batch,
-            "SubmitStream" => Self::Stream,
-            "CheckStamp" => Self::Public,
-            _ => Self::Read,
-        }
-    }
-
     /// Returns the priority class under which a shed call is counted. Reads have none. A stream
     /// counts as a batch because its contents are unknown.
     pub(crate) fn class(self) -> Option<PriorityClass> {

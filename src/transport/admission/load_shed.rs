@@ -39,7 +39,8 @@ use crate::transport::admission::decoder::Decoder;
 use crate::transport::connection::http2::{CallResponse, headers_only_response};
 use crate::transport::errors::{Failure, Reason, of_library};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::metrics::{CallMetrics, MethodCalls};
+use crate::transport::methods;
+use crate::transport::metrics::CallMetrics;
 use crate::transport::wire::deadline;
 
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
@@ -109,8 +110,9 @@ impl<S> LoadShed<S> {
     }
 }
 
-fn method_of<B>(request: &Request<B>) -> &str {
-    request.uri().path().rsplit('/').next().unwrap_or_default()
+/// A path that names no method is limited like a read, until the service rejects it.
+fn kind_of(path: &str) -> CallKind {
+    methods::find(path).and_then(|method| method.kind).unwrap_or(CallKind::Read)
 }
 
 fn status_headers(status: &Status) -> HeaderMap {
@@ -121,50 +123,27 @@ fn status_headers(status: &Status) -> HeaderMap {
 }
 
 impl Shared {
-    fn shed(&self, kind: CallKind, method: &str) -> HeaderMap {
+    fn shed(&self, kind: CallKind, path: &str) -> HeaderMap {
         if let Some(class) = kind.class() {
             (self.callbacks.shed)(class);
         }
         if kind == CallKind::NewOrder {
             let turn = self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
-            return self.count_rejection(method, &self.order_shed_responses[turn]);
+            return self.count_rejection(path, &self.order_shed_responses[turn]);
         }
-        self.count_rejection(method, &self.shed_responses[kind as usize])
+        self.count_rejection(path, &self.shed_responses[kind as usize])
     }
 
-    fn reject_disk_low(&self, method: &str) -> HeaderMap {
+    fn reject_disk_low(&self, path: &str) -> HeaderMap {
         (self.callbacks.disk_low)();
-        self.count_rejection(method, &self.disk_low)
+        self.count_rejection(path, &self.disk_low)
     }
 
-    fn count_rejection(&self, method: &str, response: &HeaderMap) -> HeaderMap {
-        if let Some(counted) = self.method(method) {
+    fn count_rejection(&self, path: &str, response: &HeaderMap) -> HeaderMap {
+        if let Some(counted) = self.calls.find(path) {
             counted.start().end(Code::ResourceExhausted);
         }
         response.clone()
-    }
-
-    fn method(&self, method: &str) -> Option<&Arc<MethodCalls>> {
-        let calls = &self.calls;
-        let methods = [
-            &calls.place_order,
-            &calls.record_payment,
-            &calls.cancel_order,
-            &calls.void_order,
-            &calls.stamp_document,
-            &calls.stamp_from_account,
-            &calls.get_order,
-            &calls.get_payment,
-            &calls.list_account_orders,
-            &calls.get_balance,
-            &calls.get_stock,
-            &calls.verify_serial,
-            &calls.submit_batch,
-            &calls.submit_stream,
-            &calls.check_stamp,
-            &calls.get_stamp_qr,
-        ];
-        methods.into_iter().find(|counted| counted.method == method)
     }
 }
 
@@ -178,13 +157,13 @@ where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let method = method_of(&request);
-        let kind = CallKind::from_method(method);
+        let path = request.uri().path();
+        let kind = kind_of(path);
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
-            return self.reject(self.shared.reject_disk_low(method), request.into_body());
+            return self.reject(self.shared.reject_disk_low(path), request.into_body());
         }
         let Some(permit) = self.shared.limiter.try_acquire(kind) else {
-            let headers = self.shared.shed(kind, method);
+            let headers = self.shared.shed(kind, path);
             // A stream's body does not end before the response, so do not wait for it.
             return if kind == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) };
         };
@@ -217,14 +196,14 @@ where
         .boxed())
     }
 
-    /// Rejects a call that its caller may not make.
+    /// Rejects a call without counting it as shed.
     pub(crate) fn deny<B>(&self, failure: Failure, request: Request<B>) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let (headers, method) = (status_headers(&failure.status()), method_of(&request));
-        if CallKind::from_method(method) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
+        let headers = status_headers(&failure.status());
+        if kind_of(request.uri().path()) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
     }
 
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
@@ -241,7 +220,7 @@ where
             };
             if !permit.try_grow_to(whole.len() + piece.len()) {
                 drop((whole, piece, permit));
-                let refusal = self.reject(self.shared.shed(CallKind::Batch, "SubmitBatch"), body);
+                let refusal = self.reject(self.shared.shed(CallKind::Batch, head.uri.path()), body);
                 return match refusal {
                     Ok(behind_the_rest) => behind_the_rest.await,
                     Err(headers) => Ok(headers_only_response(headers)),
@@ -256,7 +235,7 @@ where
                 Err(failure) => return Ok(failure.status().into_http()),
             };
             if !permit.try_grow_to(whole.len().max(received_bytes)) {
-                return Ok(headers_only_response(self.shared.shed(CallKind::Batch, "SubmitBatch")));
+                return Ok(headers_only_response(self.shared.shed(CallKind::Batch, head.uri.path())));
             }
         }
         self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await

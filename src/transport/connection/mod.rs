@@ -1,4 +1,4 @@
-//! Connection handling: accepting, both HTTP versions, send buffer limits, and shutdown.
+//! Connection handling: accepting, both HTTP versions, limits on buffers and rates, and shutdown.
 
 pub(super) mod http1;
 pub(super) mod http2;
@@ -7,3 +7,4 @@ pub(super) mod protocols;
 mod reset_watch;
 pub(super) mod send_buffer;
 pub(super) mod shutdown;
+pub(super) mod throttle;

@@ -21,7 +21,7 @@ use crate::proto::raft::snapshot_progress::Step;
 use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse};
 use crate::storage::{RocksSnapshot, StorageError, Vote};
-use crate::transport::throttle::Throttle;
+use crate::transport::connection::throttle::Throttle;
 
 pub(super) struct SnapshotSender<'a> {
     pub(super) link: &'a GrpcPeerLink,

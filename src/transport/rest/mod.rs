@@ -31,10 +31,11 @@ use tonic::{Code, Status};
 use crate::proto;
 use crate::transport::admission::body_limit::PREFIX_BYTES;
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::methods::Output;
 use crate::transport::security::{Access, Remote};
 use crate::transport::web::{self, response};
 use problem::Problem;
-use routes::{Operation, Output, Router};
+use routes::{Operation, Router};
 
 const JSON: &str = "application/json";
 const OPENAPI_PATH: &str = "/v1/openapi.json";
@@ -60,7 +61,7 @@ impl Rest {
     /// # Errors
     /// A route does not match the descriptors.
     pub(crate) fn of_client_port(access: Access) -> Result<Self, String> {
-        let router = Router::new(routes::CLIENT, proto::CLIENT_DESCRIPTORS)?;
+        let router = Router::new("stampede.v1", proto::CLIENT_DESCRIPTORS)?;
         let document = Bytes::from(format!("{:#}\n", openapi::document(router.operations())));
         let pages = move |path: &str| {
             (path == OPENAPI_PATH).then(|| response(JSON, document.clone())).or_else(|| web::of_client_port(path))
@@ -71,7 +72,7 @@ impl Rest {
     /// # Errors
     /// A route does not match the descriptors.
     pub(crate) fn of_admin_port(access: Access) -> Result<Self, String> {
-        let router = Router::new(routes::ADMIN, proto::OPERATOR_DESCRIPTORS)?;
+        let router = Router::new("stampede.admin.v1", proto::OPERATOR_DESCRIPTORS)?;
         Ok(Self { router, pages: Box::new(web::of_admin_port), access })
     }
 

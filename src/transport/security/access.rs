@@ -1,4 +1,4 @@
-//! Authentication of each gRPC call, and its check against the [`table`].
+//! Authentication of each gRPC call, and its check against the table of methods.
 //!
 //! Credentials are always checked if there are any, so that clients can get theirs before roles are
 //! enforced. An API key outranks the connection's certificate, which may be that of a proxy.
@@ -22,13 +22,13 @@ use super::certificate::Holder;
 use super::denials::{Denial, Denials};
 use super::revocable::{Grant, Revocable};
 use super::rights::Rights;
-use super::table::{self, Allowed};
 use super::tls::{Tls, TlsMode};
 use crate::domain::{Caller, Credential, DrillId, Role};
 use crate::storage::RocksLedger;
 use crate::storage::access::AccessState;
 use crate::transport::drill_ledger::{self, METADATA_KEY as DRILL_KEY};
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::methods::{self, Allowed};
 
 /// The access policy of a node. The default checks nothing.
 #[derive(Clone, Default)]
@@ -94,7 +94,7 @@ impl Access {
         let checked = policy.check(path, request.headers(), remote.proof(), &ledger.access().0);
         let needs_current_keys = || match &checked {
             Ok(None | Some((_, Grant::Permanent))) => false,
-            Ok(Some(_)) => table::row(path).is_some_and(|(method, _)| !table::SERVED_WHILE_BEHIND.contains(&method)),
+            Ok(Some(_)) => methods::find(path).is_some_and(|method| !method.is_served_while_behind),
             Err((denial, _)) => *denial == Denial::CredentialsInvalid && bearer_key(request.headers()).is_some(),
         };
         if is_behind && needs_current_keys() {
@@ -127,7 +127,7 @@ impl Policy {
         proof: &Proof,
         state: &AccessState,
     ) -> Result<Option<(Caller, Grant)>, Denied> {
-        let (method, allowed) = table::row(path).map_or(("this method", None), |(method, allowed)| (method, Some(allowed)));
+        let (method, allowed) = methods::find(path).map_or(("this method", None), |method| (method.name, Some(method.allowed)));
         let is_plaintext = matches!(proof, Proof::Plaintext);
         if allowed == Some(Allowed::Anyone) {
             return Ok(None);
@@ -193,9 +193,9 @@ impl Policy {
 /// reflection belong to no ledger.
 fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
     let Some(value) = request.headers().get(DRILL_KEY) else { return Ok(None) };
-    match table::row(request.uri().path()) {
-        Some((_, Allowed::Anyone | Allowed::Public)) => Ok(None),
-        Some((_, allowed)) if allowed.includes(Role::Drill) => {
+    match methods::find(request.uri().path()).map(|method| method.allowed) {
+        Some(Allowed::Anyone | Allowed::Public) => Ok(None),
+        Some(allowed) if allowed.includes(Role::Drill) => {
             let drill = value.to_str().ok().and_then(DrillId::parse);
             drill.map(Some).ok_or_else(|| Failure::invalid(DRILL_KEY, "must be a decimal number above 0"))
         }

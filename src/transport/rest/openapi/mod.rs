@@ -1,4 +1,4 @@
-//! The OpenAPI 3.1 document, generated from the route table and the protobuf descriptors. Its
+//! The OpenAPI 3.1 document, generated from the table of methods and the protobuf descriptors. Its
 //! descriptions are the comments of the proto files.
 
 mod hints;
@@ -8,11 +8,11 @@ use prost_reflect::{FieldDescriptor, FileDescriptor};
 use serde_json::{Map, Value, json};
 
 use super::request::TIMEOUT_HEADER;
-use super::routes::{Operation, Output};
+use super::routes::Operation;
 use super::{JSON, problem};
 use crate::limits;
 use crate::transport::errors::Effect;
-use crate::transport::security::table::{self, Allowed};
+use crate::transport::methods::{Allowed, Output};
 use schemas::Schemas;
 
 const INTRODUCTION: &str = "Sells and issues serial-numbered electronic stamps. Every node accepts every request.
@@ -98,8 +98,8 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
         let schema = schemas.request(&input, &others);
         described["requestBody"] = json!({ "required": true, "content": { JSON: { "schema": schema } } });
     }
-    match table::row(operation.grpc_path.path()) {
-        Some((_, Allowed::Roles(roles))) => described["x-roles"] = roles.iter().map(|role| role.name()).collect(),
+    match operation.allowed {
+        Allowed::Roles(roles) => described["x-roles"] = roles.iter().map(|role| role.name()).collect(),
         _ => described["security"] = json!([]),
     }
     described

@@ -1,0 +1,134 @@
+//! Declarations of the gRPC methods, and their look-up by request path.
+//!
+//! The access check, load shedding, the call metrics and the REST router all read the one [`table`].
+//! Its tests compare it with the proto files, and derive from it the write methods in the recording
+//! rules and the role table of the manual.
+
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use table::SERVICES;
+pub use table::{CallMetrics, TABLE};
+
+use crate::domain::Role;
+use crate::transport::admission::concurrency_limit::CallKind;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Allowed {
+    /// Needs neither TLS nor credentials.
+    Anyone,
+    /// Needs no credentials, and ignores any.
+    Public,
+    /// These roles, and `admin`.
+    Roles(&'static [Role]),
+    /// Only a node's certificate.
+    Nodes,
+}
+
+impl Allowed {
+    #[must_use]
+    pub fn includes(self, role: Role) -> bool {
+        match self {
+            Self::Anyone | Self::Public => true,
+            Self::Roles(roles) => role == Role::Admin || roles.contains(&role),
+            Self::Nodes => false,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Method {
+    pub(crate) name: &'static str,
+    pub(crate) allowed: Allowed,
+    pub(crate) streams: Streams,
+    /// The priority in load shedding, which only the client port has.
+    pub(crate) kind: Option<CallKind>,
+    pub(crate) route: Option<Route>,
+    /// A node serves it although it is too far behind to know of every revocation.
+    pub(crate) is_served_while_behind: bool,
+}
+
+/// The sides of a call that send a stream of messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Streams {
+    Neither,
+    Server,
+    Client,
+    Both,
+}
+
+/// The REST form of a method. A `{name}` in the path is the request's field of that name. The other
+/// fields are the query parameters of a GET, or the JSON body of a POST.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Route {
+    pub(crate) method: &'static str,
+    pub(crate) path: &'static str,
+    pub(crate) output: Output,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Output {
+    Json,
+    /// The response's field `image`, whose type is in its field `content_type`.
+    Image,
+}
+
+const fn client(name: &'static str, kind: CallKind, allowed: Allowed) -> Method {
+    Method { kind: Some(kind), ..admin(name, allowed) }
+}
+
+const fn admin(name: &'static str, allowed: Allowed) -> Method {
+    Method { name, allowed, streams: Streams::Neither, kind: None, route: None, is_served_while_behind: false }
+}
+
+const fn peer(name: &'static str) -> Method {
+    admin(name, Allowed::Nodes)
+}
+
+impl Method {
+    const fn streams(self, streams: Streams) -> Self {
+        Self { streams, ..self }
+    }
+
+    /// For the methods that form the cluster or diagnose the node, and touch no order.
+    const fn served_while_behind(self) -> Self {
+        Self { is_served_while_behind: true, ..self }
+    }
+
+    const fn get(self, path: &'static str) -> Self {
+        Self { route: Some(Route { method: "GET", path, output: Output::Json }), ..self }
+    }
+
+    const fn get_image(self, path: &'static str) -> Self {
+        Self { route: Some(Route { method: "GET", path, output: Output::Image }), ..self }
+    }
+
+    const fn post(self, path: &'static str) -> Self {
+        Self { route: Some(Route { method: "POST", path, output: Output::Json }), ..self }
+    }
+}
+
+impl Streams {
+    /// The value of the metric label `grpc_type`.
+    const fn label(self) -> &'static str {
+        match self {
+            Self::Neither => "unary",
+            Self::Server => "server_stream",
+            Self::Client => "client_stream",
+            Self::Both => "bidi_stream",
+        }
+    }
+}
+
+/// Returns the method of a request path, `/SERVICE/METHOD`.
+pub(crate) fn find(path: &str) -> Option<&'static Method> {
+    let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+    let (_, methods) = SERVICES.iter().find(|(name, _)| *name == service)?;
+    methods.iter().find(|row| row.name == method)
+}
+
+/// Returns every method, with its service.
+pub(crate) fn all() -> impl Iterator<Item = (&'static str, &'static Method)> {
+    SERVICES.iter().flat_map(|(service, methods)| methods.iter().map(move |method| (*service, method)))
+}

@@ -1,0 +1,193 @@
+//! The table of gRPC methods. Each row gives a method's roles, priority, REST route and metric labels.
+//!
+//! A row begins with the method's field in [`CallMetrics`]. Released fields are `pub`, and new ones
+//! `pub(crate)`. A method without a row is denied to everyone.
+
+use std::sync::{Arc, OnceLock};
+
+use super::Allowed::{self, Anyone, Public, Roles};
+use super::CallKind::{self, Batch, Confirmation, NewOrder, Read, Stamping, Stream};
+use super::{Method, Streams, admin, client, peer};
+use crate::counters::Counter;
+use crate::domain::Role::{Auditor, Clerk, Drill, Gateway, Operator, Portal, Verifier};
+use crate::transport::metrics::MethodCalls;
+
+const ADMIN: Allowed = Roles(&[]);
+const OPERATOR: Allowed = Roles(&[Operator]);
+const AUDITOR: Allowed = Roles(&[Auditor]);
+const BOOKKEEPERS: Allowed = Roles(&[Clerk, Auditor, Drill]);
+const OBSERVERS: Allowed = Roles(&[Auditor, Operator]);
+/// Each command of a batch is checked on its own.
+const WRITERS: Allowed = Roles(&[Portal, Gateway, Clerk, Drill]);
+
+macro_rules! methods {
+    (
+        $( $service:literal { $( $visibility:vis $field:ident: $method:expr; )* } )*
+        without_metrics { $( $other_service:literal { $( $other:expr; )* } )* }
+    ) => {
+        /// Each service, with its methods.
+        pub(crate) const SERVICES: &[(&str, &[Method])] =
+            &[ $( ($service, &[ $( $method, )* ]), )* $( ($other_service, &[ $( $other, )* ]), )* ];
+
+        /// Each service, with its methods and who may call them.
+        pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
+            $( ($service, &[ $( ($method.name, $method.allowed), )* ]), )*
+            $( ($other_service, &[ $( ($other.name, $other.allowed), )* ]), )*
+        ];
+
+        /// Every method of every service.
+        #[derive(Debug)]
+        pub struct CallMetrics {
+            $( $( $visibility $field: Arc<MethodCalls>, )* )*
+            /// Orders refused because their series had too few stamps left. They end with
+            /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
+            pub stock_exhausted: Counter,
+            /// Connections to the client port that were closed at the connection limit.
+            pub client_connections_turned_away: Counter,
+            of_drills: OnceLock<Arc<Self>>,
+        }
+
+        impl CallMetrics {
+            #[must_use]
+            pub fn new() -> Arc<Self> {
+                Arc::new(Self {
+                    $( $( $field: MethodCalls::new($service, $method.name, $method.streams.label()), )* )*
+                    stock_exhausted: Counter::default(),
+                    client_connections_turned_away: Counter::default(),
+                    of_drills: OnceLock::new(),
+                })
+            }
+
+            /// The calls of drills are counted apart, so that the SLIs describe real customers.
+            #[must_use]
+            pub fn of_drills(&self) -> &Arc<Self> {
+                self.of_drills.get_or_init(Self::new)
+            }
+
+            pub(in crate::transport) fn iter(&self) -> impl Iterator<Item = &Arc<MethodCalls>> {
+                [ $( $( &self.$field, )* )* ].into_iter()
+            }
+        }
+    };
+}
+
+methods! {
+    "stampede.v1.IssuanceService" {
+        pub place_order: client("PlaceOrder", NewOrder, Roles(&[Portal, Drill])).post("/v1/orders");
+        pub record_payment: client("RecordPayment", Confirmation, Roles(&[Gateway, Clerk, Drill])).post("/v1/payments");
+        pub cancel_order: client("CancelOrder", Stamping, Roles(&[Portal, Clerk, Drill])).post("/v1/orders/{order_id}/cancel");
+        pub void_order: client("VoidOrder", Stamping, Roles(&[Portal, Clerk, Drill])).post("/v1/orders/{order_id}/void");
+        pub stamp_document: client("StampDocument", Stamping, Roles(&[Portal, Drill])).post("/v1/orders/{order_id}/stamps");
+        pub stamp_from_account: client("StampFromAccount", Stamping, Roles(&[Portal, Drill]))
+            .post("/v1/accounts/{account_id}/stamps");
+        pub get_order: client("GetOrder", Read, Roles(&[Portal, Clerk, Auditor, Drill])).get("/v1/orders/{order_id}");
+        pub get_payment: client("GetPayment", Read, Roles(&[Portal, Gateway, Clerk, Auditor, Drill]))
+            .get("/v1/payments/{gateway}/{payment_id}");
+        pub list_account_orders: client("ListAccountOrders", Read, Roles(&[Portal, Clerk, Auditor, Drill]))
+            .get("/v1/accounts/{account_id}/orders");
+        pub get_balance: client("GetBalance", Read, Roles(&[Portal, Clerk, Auditor, Drill]))
+            .get("/v1/accounts/{account_id}/balance");
+        pub get_stock: client("GetStock", Read, Roles(&[Portal, Clerk, Auditor, Operator, Drill])).get("/v1/stock");
+        pub verify_serial: client("VerifySerial", Read, Roles(&[Portal, Verifier, Clerk, Auditor, Drill]))
+            .get("/v1/stamps/{code}");
+        pub submit_batch: client("SubmitBatch", Batch, WRITERS).post("/v1/batches");
+        pub submit_stream: client("SubmitStream", Stream, WRITERS).streams(Streams::Both);
+    }
+    "stampede.v1.StampService" {
+        pub check_stamp: client("CheckStamp", CallKind::Public, Public).get("/verify/api/{code}");
+        pub get_stamp_qr: client("GetStampQr", Read, Roles(&[Portal, Verifier, Clerk])).get_image("/v1/stamps/{code}/qr");
+    }
+    "stampede.admin.v1.AdminService" {
+        pub init: admin("Init", OPERATOR).served_while_behind();
+        pub get_status: admin("GetStatus", Roles(&[Clerk, Auditor, Operator, Drill])).served_while_behind();
+        pub transfer_leader: admin("TransferLeader", OPERATOR);
+        pub set_drained: admin("SetDrained", OPERATOR);
+        pub trigger_snapshot: admin("TriggerSnapshot", OPERATOR);
+        pub open_series: admin("OpenSeries", Roles(&[Operator, Drill]));
+        pub list_series: admin("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator, Drill]));
+        pub get_serial_keys: admin("GetSerialKeys", OBSERVERS);
+        pub rotate_serial_key: admin("RotateSerialKey", ADMIN);
+        pub set_policy: admin("SetPolicy", Roles(&[Drill]));
+        pub get_policy: admin("GetPolicy", Roles(&[Portal, Clerk, Auditor, Operator, Drill]));
+        pub settle_refund: admin("SettleRefund", Roles(&[Clerk, Drill]));
+        pub list_refunds_due: admin("ListRefundsDue", BOOKKEEPERS);
+        pub list_orders: admin("ListOrders", BOOKKEEPERS);
+        pub list_payments: admin("ListPayments", BOOKKEEPERS);
+        pub scan_ledger: admin("ScanLedger", Roles(&[Auditor, Drill])).streams(Streams::Server);
+        pub export_log: admin("ExportLog", Roles(&[Auditor, Drill])).streams(Streams::Server);
+        pub export_audit: admin("ExportAudit", AUDITOR).streams(Streams::Server);
+        pub watch_ledger: admin("WatchLedger", Roles(&[Auditor, Drill])).streams(Streams::Server);
+        pub list_digests: admin("ListDigests", Roles(&[Auditor, Operator, Drill])).served_while_behind();
+    }
+    "stampede.admin.v1.MemberService" {
+        pub list_members: admin("ListMembers", OBSERVERS);
+        pub create_join_token: admin("CreateJoinToken", OPERATOR);
+        pub promote_member: admin("PromoteMember", OPERATOR);
+        pub remove_member: admin("RemoveMember", OPERATOR);
+        pub replace_member: admin("ReplaceMember", OPERATOR);
+        pub set_member_address: admin("SetMemberAddress", OPERATOR);
+        pub get_upgrade_status: admin("GetUpgradeStatus", OBSERVERS);
+        pub finalize_upgrade: admin("FinalizeUpgrade", OPERATOR);
+    }
+    "stampede.admin.v1.PaymentService" {
+        pub reverse_payment: admin("ReversePayment", Roles(&[Gateway, Clerk, Drill]));
+        pub correct_entry: admin("CorrectEntry", Roles(&[Clerk, Drill]));
+        pub void_for_seller_fault: admin("VoidForSellerFault", Roles(&[Clerk, Drill]));
+    }
+    "stampede.admin.v1.DrillLedgerService" {
+        pub get_webhook_secret: admin("GetWebhookSecret", Roles(&[Drill]));
+    }
+    "stampede.admin.v1.KeyService" {
+        pub create_key: admin("CreateKey", ADMIN);
+        pub list_keys: admin("ListKeys", AUDITOR);
+        pub revoke_key: admin("RevokeKey", ADMIN);
+        pub revoke_certificate: admin("RevokeCertificate", ADMIN);
+    }
+    "stampede.admin.v1.SupportService" {
+        pub get_log_level: admin("GetLogLevel", OPERATOR).served_while_behind();
+        pub set_log_level: admin("SetLogLevel", OPERATOR).served_while_behind();
+        pub get_metrics: admin("GetMetrics", Roles(&[Auditor, Operator, Drill])).served_while_behind();
+        pub collect_debug_files: admin("CollectDebugFiles", OPERATOR).streams(Streams::Server).served_while_behind();
+    }
+    "stampede.admin.v1.ConsoleService" {
+        pub get_cluster: admin("GetCluster", Roles(&[Clerk, Auditor, Operator])).served_while_behind()
+            .get("/console/api/cluster");
+        pub get_money: admin("GetMoney", Roles(&[Clerk, Auditor])).get("/console/api/money");
+        pub search: admin("Search", Roles(&[Clerk, Auditor])).get("/console/api/search");
+    }
+    "stampede.admin.v1.BackupService" {
+        pub read_backup: admin("ReadBackup", OBSERVERS).streams(Streams::Both);
+    }
+    "stampede.raft.v1.PeerService" {
+        pub identify: peer("Identify");
+        pub join: peer("Join");
+        pub admit: peer("Admit");
+        pub append: peer("Append").streams(Streams::Both);
+        pub vote: peer("Vote");
+        pub pre_vote: peer("PreVote");
+        pub install_snapshot: peer("InstallSnapshot").streams(Streams::Client);
+        pub transfer_snapshot: peer("TransferSnapshot").streams(Streams::Both);
+        pub peer_transfer_leader: peer("TransferLeader");
+        pub propose: peer("Propose");
+        pub read_index: peer("ReadIndex");
+        pub digest: peer("Digest");
+        pub level: peer("Level");
+        pub summary: peer("Summary");
+    }
+    without_metrics {
+        "stampede.drill.v1.DrillService" {
+            admin("SetClock", ADMIN);
+            admin("ArmCrashPoint", ADMIN);
+        }
+        "grpc.health.v1.Health" {
+            admin("Check", Anyone);
+            admin("Watch", Anyone).streams(Streams::Server);
+        }
+        "grpc.reflection.v1.ServerReflection" {
+            admin("ServerReflectionInfo", Anyone).streams(Streams::Both);
+        }
+        "grpc.reflection.v1alpha.ServerReflection" {
+            admin("ServerReflectionInfo", Anyone).streams(Streams::Both);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Tests of the table against the proto files, and of the files that are derived from it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use protox::prost_reflect::DescriptorPool;
+
+use super::{Allowed, CallKind, Method, Streams, all};
+use crate::domain::Role;
+
+fn repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+}
+
+fn files_below(path: PathBuf) -> Vec<PathBuf> {
+    let Ok(entries) = fs::read_dir(&path) else { return vec![path] };
+    entries.flat_map(|entry| files_below(entry.unwrap().path())).collect()
+}
+
+fn of_package(package: &str) -> impl Iterator<Item = &'static Method> {
+    all().filter(move |(service, _)| service.starts_with(package)).map(|(_, method)| method)
+}
+
+#[test]
+fn table_has_exactly_the_methods_of_the_proto_files() {
+    let files = files_below(repository("proto/stampede"));
+    let pool = DescriptorPool::from_file_descriptor_set(protox::compile(files, [repository("proto")]).unwrap()).unwrap();
+    let mut declared = Vec::new();
+    for service in pool.services() {
+        for method in service.methods() {
+            let streams = match (method.is_client_streaming(), method.is_server_streaming()) {
+                (false, false) => Streams::Neither,
+                (false, true) => Streams::Server,
+                (true, false) => Streams::Client,
+                (true, true) => Streams::Both,
+            };
+            declared.push(format!("{} {streams:?}", method.full_name()));
+        }
+    }
+    let ours = all().filter(|(service, _)| service.starts_with("stampede."));
+    let rows: Vec<_> = ours.map(|(service, method)| format!("{service}.{} {:?}", method.name, method.streams)).collect();
+    let missing: Vec<_> = declared.iter().filter(|method| !rows.contains(method)).collect();
+    assert!(missing.is_empty(), "src/transport/methods/table.rs has no row for {missing:?}");
+    assert_eq!(rows.len(), declared.len(), "a row is repeated, or names no method");
+}
+
+#[test]
+fn each_row_fits_its_port() {
+    for method in of_package("stampede.v1.") {
+        assert!(method.kind.is_some(), "{} needs a priority: declare it with `client`", method.name);
+        assert_eq!(method.route.is_some(), method.streams == Streams::Neither, "{}: a unary call has a route", method.name);
+    }
+    for method in of_package("stampede.admin.") {
+        assert!(matches!(method.allowed, Allowed::Roles(_)) && method.kind.is_none(), "{}", method.name);
+        assert!(method.route.is_none_or(|route| route.method == "GET"), "{}: the console only reads", method.name);
+    }
+    assert!(of_package("stampede.raft.").all(|method| method.allowed == Allowed::Nodes));
+}
+
+/// The methods of the write-latency SLI.
+fn writes() -> impl Iterator<Item = &'static Method> {
+    of_package("stampede.v1.")
+        .filter(|method| method.streams == Streams::Neither && method.kind.and_then(CallKind::class).is_some())
+}
+
+#[test]
+fn the_writes_are_the_methods_with_a_body() {
+    let posts = all().filter(|(_, method)| method.route.is_some_and(|route| route.method == "POST"));
+    assert_eq!(posts.map(|(_, method)| method.name).collect::<BTreeSet<_>>(), writes().map(|method| method.name).collect());
+}
+
+/// Checks that `derive` changes no line of a file. With `UPDATE_DOCS=1` it saves the changes.
+/// `derive` returns `None` for the lines that are written by hand.
+fn assert_current(file: &str, derive: impl Fn(&str) -> Option<String>) {
+    let text = fs::read_to_string(repository(file)).unwrap();
+    assert!(text.lines().any(|line| derive(line).is_some()), "{file} has no derived line");
+    let derived: String = text.lines().map(|line| derive(line).unwrap_or_else(|| line.to_owned()) + "\n").collect();
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        fs::write(repository(file), derived).unwrap();
+    } else {
+        assert!(derived == text, "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=transport::methods`");
+    }
+}
+
+#[test]
+fn recording_rules_count_every_write() {
+    let names = writes().map(|method| method.name).collect::<Vec<_>>().join("|");
+    assert_current("cluster-config/monitoring/rules.yml", |line| {
+        let (before, rest) = line.split_once("grpc_method=~\"")?;
+        Some(format!("{before}grpc_method=~\"{names}\"{}", rest.split_once('"')?.1))
+    });
+}
+
+#[test]
+fn manual_lists_the_methods_of_each_role() {
+    assert_current("docs/operate/security.md", |line| {
+        let role = Role::ALL.into_iter().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
+        let needs_role = |method: &&Method| matches!(method.allowed, Allowed::Roles(roles) if roles.contains(&role));
+        let names: Vec<_> = all().map(|(_, method)| method).filter(needs_role).map(|it| format!("`{}`", it.name)).collect();
+        let limits = line.splitn(4, '|').nth(3)?;
+        (role != Role::Admin).then(|| format!("| `{}` | {} |{limits}", role.name(), names.join(", ")))
+    });
+}
