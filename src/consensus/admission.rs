@@ -47,17 +47,17 @@ impl PriorityClass {
 
     pub(crate) fn of(commands: &[Command]) -> Self {
         match commands {
-            all if all.iter().all(is_confirmation) => Self::Confirmation,
+            all if all.iter().all(Command::is_confirmation) => Self::Confirmation,
             [one] if places_order(one) => Self::NewOrder,
             [_] => Self::Stamping,
-            several if several.iter().any(is_confirmation) => Self::NewOrder,
+            several if several.iter().any(Command::is_confirmation) => Self::NewOrder,
             _ => Self::Batch,
         }
     }
 
     /// Classifies a batch of requests that a follower admitted and forwarded together.
     pub(super) fn of_forwarded(commands: &[Command]) -> Self {
-        if commands.iter().all(is_confirmation) {
+        if commands.iter().all(Command::is_confirmation) {
             Self::Confirmation
         } else if commands.iter().any(places_order) {
             Self::NewOrder
@@ -96,35 +96,11 @@ impl PriorityClass {
 /// Whether the request is rejected when disk space is low: it places orders and carries no
 /// confirmation. Orders that come with a payment are admitted with it.
 pub(super) fn is_new_work(commands: &[Command]) -> bool {
-    commands.iter().any(places_order) && !commands.iter().any(is_confirmation)
+    commands.iter().any(places_order) && !commands.iter().any(Command::is_confirmation)
 }
 
 fn places_order(command: &Command) -> bool {
     matches!(command.in_ledger().1, Command::PlaceOrder { .. })
-}
-
-fn is_confirmation(command: &Command) -> bool {
-    match command {
-        Command::Attributed(attributed) => is_confirmation(&attributed.1),
-        Command::Drill(drill) => is_confirmation(&drill.1),
-        Command::RecordPayment { .. }
-        | Command::RecordDetailedPayment { .. }
-        | Command::ReversePayment { .. }
-        | Command::CorrectEntry { .. }
-        | Command::SettleRefund { .. }
-        | Command::OpenSeries(_)
-        | Command::SetPolicy(_)
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. }
-        | Command::ExpireOrders { .. } => true,
-        Command::PlaceOrder { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampDocument { .. }
-        | Command::StampFromAccount { .. } => false,
-    }
 }
 
 /// One request counter per priority class.

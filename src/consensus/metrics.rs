@@ -81,12 +81,8 @@ impl Metrics {
                 Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => &self.replayed_stampings,
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
-                // Too rare for counters of their own.
-                Outcome::SerialKeyRotated | Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_) => continue,
-                // A refusal is decided again each time, and no client sends the other commands.
-                Outcome::Refused(_) | Outcome::OrdersExpired { .. } | Outcome::RestoreRecorded | Outcome::SerialsSkipped(_) => {
-                    continue;
-                }
+                // A refusal is decided again each time, and the other commands are too rare to count.
+                _ => continue,
             };
             if reply.replayed {
                 replayed.add(1);

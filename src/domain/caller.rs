@@ -1,11 +1,10 @@
-//! Callers and their roles, and the commands that each may give.
+//! Callers and their roles. `command.rs` says which commands each may give.
 //!
 //! A command enters the log together with its caller, and the ledger checks the caller's rights
 //! when it applies it. So a command has the same rights at whichever node it arrives.
 
 use std::fmt;
 
-use super::command::Command;
 use super::names::{AccountId, Gateway, InvalidValue};
 use crate::limits;
 
@@ -166,33 +165,6 @@ impl Caller {
     #[must_use]
     pub const fn sees_codes(&self) -> bool {
         matches!(self.role, Role::Portal | Role::Clerk | Role::Admin | Role::Drill)
-    }
-
-    /// Whether the role allows the command, as far as the command itself shows. The ledger also
-    /// checks the account of an existing order.
-    #[must_use]
-    pub fn may_give(&self, command: &Command) -> bool {
-        match (self.role, command) {
-            (_, Command::Attributed(_)) => false,
-            (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
-                self.sees_account(account)
-            }
-            (
-                Role::Gateway,
-                Command::RecordPayment { payment, .. }
-                | Command::RecordDetailedPayment { payment, .. }
-                | Command::ReversePayment { payment, .. },
-            ) => payment.gateway.as_str() == self.name(),
-            (Role::Portal, Command::CancelOrder { .. } | Command::VoidOrder { .. } | Command::StampDocument { .. })
-            | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
-            | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
-            | (Role::Clerk, Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. })
-            | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
-            | (Role::Operator, Command::OpenSeries(_))
-            | (Role::Drill, Command::Drill(_))
-            | (Role::Admin, _) => true,
-            _ => false,
-        }
     }
 }
 

@@ -1,6 +1,7 @@
-//! Ledger commands. Every command is idempotent by its natural id.
+//! Ledger commands, with the feature level, the priority and the roles of each. Every command is
+//! idempotent by its natural id.
 
-use super::caller::Caller;
+use super::caller::{Caller, Role};
 use super::drill::DrillId;
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
@@ -170,6 +171,60 @@ impl Command {
             | Self::SettleRefund { .. }
             | Self::SetPolicy(_)
             | Self::ExpireOrders { .. } => FeatureLevel::BASE,
+        }
+    }
+
+    /// Whether the command has the highest priority: money has already moved, or it is an operator's.
+    pub(crate) fn is_confirmation(&self) -> bool {
+        match self {
+            Self::Attributed(attributed) => attributed.1.is_confirmation(),
+            Self::Drill(drill) => drill.1.is_confirmation(),
+            Self::RecordPayment { .. }
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::SettleRefund { .. }
+            | Self::OpenSeries(_)
+            | Self::SetPolicy(_)
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::ExpireOrders { .. } => true,
+            Self::PlaceOrder { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::VoidForSellerFault { .. }
+            | Self::StampDocument { .. }
+            | Self::StampFromAccount { .. } => false,
+        }
+    }
+}
+
+impl Caller {
+    /// Whether the role allows the command, as far as the command itself shows. The ledger also
+    /// checks the account of an existing order.
+    #[must_use]
+    pub fn may_give(&self, command: &Command) -> bool {
+        match (self.role, command) {
+            (_, Command::Attributed(_)) => false,
+            (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
+                self.sees_account(account)
+            }
+            (
+                Role::Gateway,
+                Command::RecordPayment { payment, .. }
+                | Command::RecordDetailedPayment { payment, .. }
+                | Command::ReversePayment { payment, .. },
+            ) => payment.gateway.as_str() == self.name(),
+            (Role::Portal, Command::CancelOrder { .. } | Command::VoidOrder { .. } | Command::StampDocument { .. })
+            | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
+            | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
+            | (Role::Clerk, Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. })
+            | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
+            | (Role::Operator, Command::OpenSeries(_))
+            | (Role::Drill, Command::Drill(_))
+            | (Role::Admin, _) => true,
+            _ => false,
         }
     }
 }

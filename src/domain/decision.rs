@@ -1,5 +1,7 @@
 //! Result of a command: the reply, and the changes to the ledger.
 
+use std::fmt;
+
 use super::drill::DrillId;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
@@ -109,219 +111,108 @@ pub enum Outcome {
     },
 }
 
-/// Listed in order of precedence: the first that applies is returned.
-/// `proto/stampede/v1/issuance.proto` and the table test keep the same order. A refused command has
-/// no effect.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Refusal {
-    #[error("the command needs a higher feature level: upgrade every node, then run `stampede upgrade finalize`")]
-    LevelTooLow,
-    #[error("the caller's role does not allow this command")]
-    NotPermitted,
-    /// The id was used for a different request. `field` is the first that differs.
-    #[error("the series exists with a different {field}")]
-    SeriesReused { field: &'static str },
-    #[error("the order exists with a different {field}")]
-    OrderIdReused { field: &'static str },
-    #[error("the payment exists with a different {field}")]
-    PaymentIdReused { field: &'static str },
-    #[error("the refund was settled with a different {field}")]
-    RefundReused { field: &'static str },
-    #[error("the policy version exists with a different {field}")]
-    PolicyVersionReused { field: &'static str },
-    #[error("the reversal exists with a different {field}")]
-    ReversalReused { field: &'static str },
-    #[error("the entry was corrected with a different {field}")]
-    CorrectionReused { field: &'static str },
-    #[error("the ledger has used this serial key before")]
-    SerialKeyReused,
-    #[error("the ledger's current serial key is a different one")]
-    OtherSerialKey,
-    #[error(
-        "the cluster was restored, and the lost history may have issued this series: give a floor above every number that it \
-         issued, or the first number if this code is new"
-    )]
-    FloorRequired,
-    #[error("no such series")]
-    SeriesUnknown,
-    #[error("the series has too few free stamps")]
-    StockExhausted,
-    #[error("no such order")]
-    OrderUnknown,
-    #[error("no refund is due for this payment")]
-    RefundUnknown,
-    #[error("the order is not paid, so it has no stamps")]
-    OrderNotIssued,
-    #[error("the order is already paid and issued")]
-    OrderIssued,
-    #[error("the order has expired")]
-    OrderExpired,
-    #[error("the order is voided")]
-    OrderVoided,
-    #[error("some of the order's stamps are already used on documents")]
-    OrderStamped,
-    #[error("all of the order's valid stamps are already used on documents")]
-    OrderExhausted,
-    #[error("the account has no unused stamp")]
-    BalanceExhausted,
-    #[error("the window for voiding the order has closed")]
-    VoidWindowClosed,
-    #[error("the amount differs from the refund due for this payment")]
-    RefundAmountWrong,
-    #[error("the version must be one higher than that of the policy in force")]
-    PolicyVersionSkipped,
-    #[error("no such payment")]
-    PaymentUnknown,
-    #[error("neither the payment nor its settlement was recorded at this position")]
-    EntryUnknown,
-    #[error("the payment has a reversal since that entry, so it cannot be corrected")]
-    PaymentReversed,
-    #[error("the payment's refund is settled: correct the settlement first")]
-    RefundSettled,
-    #[error("the payment has less left to reverse")]
-    ReversalTooLarge,
-    #[error("the payment has too many partial reversals: only the rest can be reversed")]
-    ReversalsFull,
+/// The values of [`Refusal::may_pass`].
+const TEMPORARY: bool = true;
+const PERMANENT: bool = false;
+
+macro_rules! refusals {
+    ($( $variant:ident $({ $field:ident })? $name:literal $may_pass:ident $message:literal; )*) => {
+        /// Listed in order of precedence: the first that applies is returned.
+        /// `proto/stampede/v1/issuance.proto` and the table test keep the same order. A refused
+        /// command has no effect.
+        ///
+        /// A refusal with a `field` means that the id was used for a different request, and names
+        /// the first field that differs.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Refusal { $( $variant $({ $field: &'static str })?, )* }
+
+        impl fmt::Display for Refusal {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match self { $( Self::$variant $({ $field })? => write!(f, $message), )* }
+            }
+        }
+
+        impl Refusal {
+            /// Every refusal. Those that name a field get `field`.
+            pub(crate) fn all(field: &'static str) -> impl Iterator<Item = Self> {
+                [ $( Self::$variant $({ $field: field })?, )* ].into_iter()
+            }
+
+            /// Stable name on the wire.
+            #[must_use]
+            pub const fn reason(self) -> &'static str {
+                match self { $( Self::$variant { .. } => $name, )* }
+            }
+
+            /// Returns whether a later ledger state could accept the same command: stock is freed,
+            /// the order is placed or paid, the payment arrives, or the policy changes. A caller
+            /// with an earlier attempt still in flight then cannot conclude that the command will
+            /// never take effect. (A cancelled order is never issued, but gets the same refusal as
+            /// one that still may be.)
+            ///
+            /// The other refusals are permanent, because a recorded id, use or amount stays until a
+            /// clerk corrects it or the gateway reverses it.
+            #[must_use]
+            pub const fn may_pass(self) -> bool {
+                match self { $( Self::$variant { .. } => $may_pass, )* }
+            }
+
+            /// The field that differs, for the `*_REUSED` refusals.
+            #[must_use]
+            pub const fn field(self) -> Option<&'static str> {
+                match self {
+                    $( $( Self::$variant { $field } => Some($field), )? )*
+                    _ => None,
+                }
+            }
+        }
+    };
 }
 
-impl Refusal {
-    /// Stable name on the wire.
-    #[must_use]
-    pub const fn reason(self) -> &'static str {
-        match self {
-            Self::LevelTooLow => "LEVEL_TOO_LOW",
-            Self::NotPermitted => "NOT_PERMITTED",
-            Self::SeriesReused { .. } => "SERIES_REUSED",
-            Self::OrderIdReused { .. } => "ORDER_ID_REUSED",
-            Self::PaymentIdReused { .. } => "PAYMENT_ID_REUSED",
-            Self::RefundReused { .. } => "REFUND_REUSED",
-            Self::PolicyVersionReused { .. } => "POLICY_VERSION_REUSED",
-            Self::ReversalReused { .. } => "REVERSAL_REUSED",
-            Self::CorrectionReused { .. } => "CORRECTION_REUSED",
-            Self::SerialKeyReused => "SERIAL_KEY_REUSED",
-            Self::OtherSerialKey => "OTHER_SERIAL_KEY",
-            Self::FloorRequired => "FLOOR_REQUIRED",
-            Self::SeriesUnknown => "SERIES_UNKNOWN",
-            Self::StockExhausted => "STOCK_EXHAUSTED",
-            Self::OrderUnknown => "ORDER_UNKNOWN",
-            Self::RefundUnknown => "REFUND_UNKNOWN",
-            Self::OrderNotIssued => "ORDER_NOT_ISSUED",
-            Self::OrderIssued => "ORDER_ISSUED",
-            Self::OrderExpired => "ORDER_EXPIRED",
-            Self::OrderVoided => "ORDER_VOIDED",
-            Self::OrderStamped => "ORDER_STAMPED",
-            Self::OrderExhausted => "ORDER_EXHAUSTED",
-            Self::BalanceExhausted => "BALANCE_EXHAUSTED",
-            Self::VoidWindowClosed => "VOID_WINDOW_CLOSED",
-            Self::RefundAmountWrong => "REFUND_AMOUNT_WRONG",
-            Self::PolicyVersionSkipped => "POLICY_VERSION_SKIPPED",
-            Self::PaymentUnknown => "PAYMENT_UNKNOWN",
-            Self::EntryUnknown => "ENTRY_UNKNOWN",
-            Self::PaymentReversed => "PAYMENT_REVERSED",
-            Self::RefundSettled => "REFUND_SETTLED",
-            Self::ReversalTooLarge => "REVERSAL_TOO_LARGE",
-            Self::ReversalsFull => "REVERSALS_FULL",
-        }
-    }
+refusals! {
+    LevelTooLow "LEVEL_TOO_LOW" TEMPORARY
+        "the command needs a higher feature level: upgrade every node, then run `stampede upgrade finalize`";
+    NotPermitted "NOT_PERMITTED" PERMANENT "the caller's role does not allow this command";
+    SeriesReused { field } "SERIES_REUSED" PERMANENT "the series exists with a different {field}";
+    OrderIdReused { field } "ORDER_ID_REUSED" PERMANENT "the order exists with a different {field}";
+    PaymentIdReused { field } "PAYMENT_ID_REUSED" PERMANENT "the payment exists with a different {field}";
+    RefundReused { field } "REFUND_REUSED" PERMANENT "the refund was settled with a different {field}";
+    PolicyVersionReused { field } "POLICY_VERSION_REUSED" PERMANENT "the policy version exists with a different {field}";
+    ReversalReused { field } "REVERSAL_REUSED" PERMANENT "the reversal exists with a different {field}";
+    CorrectionReused { field } "CORRECTION_REUSED" PERMANENT "the entry was corrected with a different {field}";
+    SerialKeyReused "SERIAL_KEY_REUSED" PERMANENT "the ledger has used this serial key before";
+    OtherSerialKey "OTHER_SERIAL_KEY" PERMANENT "the ledger's current serial key is a different one";
+    FloorRequired "FLOOR_REQUIRED" PERMANENT
+        "the cluster was restored, and the lost history may have issued this series: give a floor above every number that it \
+         issued, or the first number if this code is new";
+    SeriesUnknown "SERIES_UNKNOWN" TEMPORARY "no such series";
+    StockExhausted "STOCK_EXHAUSTED" TEMPORARY "the series has too few free stamps";
+    OrderUnknown "ORDER_UNKNOWN" TEMPORARY "no such order";
+    RefundUnknown "REFUND_UNKNOWN" TEMPORARY "no refund is due for this payment";
+    OrderNotIssued "ORDER_NOT_ISSUED" TEMPORARY "the order is not paid, so it has no stamps";
+    OrderIssued "ORDER_ISSUED" PERMANENT "the order is already paid and issued";
+    OrderExpired "ORDER_EXPIRED" PERMANENT "the order has expired";
+    OrderVoided "ORDER_VOIDED" PERMANENT "the order is voided";
+    OrderStamped "ORDER_STAMPED" PERMANENT "some of the order's stamps are already used on documents";
+    OrderExhausted "ORDER_EXHAUSTED" PERMANENT "all of the order's valid stamps are already used on documents";
+    BalanceExhausted "BALANCE_EXHAUSTED" TEMPORARY "the account has no unused stamp";
+    VoidWindowClosed "VOID_WINDOW_CLOSED" TEMPORARY "the window for voiding the order has closed";
+    RefundAmountWrong "REFUND_AMOUNT_WRONG" PERMANENT "the amount differs from the refund due for this payment";
+    PolicyVersionSkipped "POLICY_VERSION_SKIPPED" TEMPORARY "the version must be one higher than that of the policy in force";
+    PaymentUnknown "PAYMENT_UNKNOWN" TEMPORARY "no such payment";
+    EntryUnknown "ENTRY_UNKNOWN" TEMPORARY "neither the payment nor its settlement was recorded at this position";
+    PaymentReversed "PAYMENT_REVERSED" PERMANENT "the payment has a reversal since that entry, so it cannot be corrected";
+    RefundSettled "REFUND_SETTLED" TEMPORARY "the payment's refund is settled: correct the settlement first";
+    ReversalTooLarge "REVERSAL_TOO_LARGE" PERMANENT "the payment has less left to reverse";
+    ReversalsFull "REVERSALS_FULL" PERMANENT "the payment has too many partial reversals: only the rest can be reversed";
+}
 
+impl std::error::Error for Refusal {}
+
+impl Refusal {
     /// Parses a wire name. `field` is used only by the refusals that name a field.
     #[must_use]
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {
-        let all = [
-            Self::LevelTooLow,
-            Self::NotPermitted,
-            Self::SeriesReused { field },
-            Self::OrderIdReused { field },
-            Self::PaymentIdReused { field },
-            Self::RefundReused { field },
-            Self::PolicyVersionReused { field },
-            Self::ReversalReused { field },
-            Self::CorrectionReused { field },
-            Self::SerialKeyReused,
-            Self::OtherSerialKey,
-            Self::FloorRequired,
-            Self::SeriesUnknown,
-            Self::StockExhausted,
-            Self::OrderUnknown,
-            Self::RefundUnknown,
-            Self::OrderNotIssued,
-            Self::OrderIssued,
-            Self::OrderExpired,
-            Self::OrderVoided,
-            Self::OrderStamped,
-            Self::OrderExhausted,
-            Self::BalanceExhausted,
-            Self::VoidWindowClosed,
-            Self::RefundAmountWrong,
-            Self::PolicyVersionSkipped,
-            Self::PaymentUnknown,
-            Self::EntryUnknown,
-            Self::PaymentReversed,
-            Self::RefundSettled,
-            Self::ReversalTooLarge,
-            Self::ReversalsFull,
-        ];
-        all.into_iter().find(|refusal| refusal.reason() == reason)
-    }
-
-    /// Returns whether a later ledger state could accept the same command: stock is freed, the
-    /// order is placed or paid, the payment arrives, or the policy changes. A caller with an
-    /// earlier attempt still in flight then cannot conclude that the command will never take
-    /// effect. (A cancelled order is never issued, but gets the same refusal as one that still may
-    /// be.)
-    ///
-    /// The other refusals are permanent, because a recorded id, use or amount stays until a clerk
-    /// corrects it or the gateway reverses it.
-    #[must_use]
-    pub const fn may_pass(self) -> bool {
-        match self {
-            Self::LevelTooLow
-            | Self::SeriesUnknown
-            | Self::StockExhausted
-            | Self::OrderUnknown
-            | Self::RefundUnknown
-            | Self::OrderNotIssued
-            | Self::BalanceExhausted
-            | Self::VoidWindowClosed
-            | Self::PolicyVersionSkipped
-            | Self::PaymentUnknown
-            | Self::EntryUnknown
-            | Self::RefundSettled => true,
-            Self::NotPermitted
-            | Self::SeriesReused { .. }
-            | Self::OrderIdReused { .. }
-            | Self::PaymentIdReused { .. }
-            | Self::RefundReused { .. }
-            | Self::PolicyVersionReused { .. }
-            | Self::SerialKeyReused
-            | Self::OtherSerialKey
-            | Self::FloorRequired
-            | Self::OrderIssued
-            | Self::OrderExpired
-            | Self::OrderVoided
-            | Self::OrderStamped
-            | Self::OrderExhausted
-            | Self::RefundAmountWrong
-            | Self::ReversalReused { .. }
-            | Self::CorrectionReused { .. }
-            | Self::PaymentReversed
-            | Self::ReversalTooLarge
-            | Self::ReversalsFull => false,
-        }
-    }
-
-    /// The field that differs, for the `*_REUSED` refusals.
-    #[must_use]
-    pub const fn field(self) -> Option<&'static str> {
-        match self {
-            Self::SeriesReused { field }
-            | Self::OrderIdReused { field }
-            | Self::PaymentIdReused { field }
-            | Self::RefundReused { field }
-            | Self::PolicyVersionReused { field }
-            | Self::ReversalReused { field }
-            | Self::CorrectionReused { field } => Some(field),
-            _ => None,
-        }
+        Self::all(field).find(|refusal| refusal.reason() == reason)
     }
 }

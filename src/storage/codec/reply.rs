@@ -224,44 +224,6 @@ mod tests {
     // Each function maps a variant to the next one, so a new variant does not compile until it is
     // covered here.
 
-    fn refusal_after(refusal: Option<Refusal>) -> Option<Refusal> {
-        Some(match refusal {
-            None => Refusal::LevelTooLow,
-            Some(Refusal::LevelTooLow) => Refusal::NotPermitted,
-            Some(Refusal::NotPermitted) => Refusal::SeriesReused { field: FIELDS[0] },
-            Some(Refusal::SeriesReused { .. }) => Refusal::OrderIdReused { field: FIELDS[7] },
-            Some(Refusal::OrderIdReused { .. }) => Refusal::PaymentIdReused { field: FIELDS[9] },
-            Some(Refusal::PaymentIdReused { .. }) => Refusal::RefundReused { field: FIELDS[10] },
-            Some(Refusal::RefundReused { .. }) => Refusal::PolicyVersionReused { field: FIELDS[12] },
-            Some(Refusal::PolicyVersionReused { .. }) => Refusal::ReversalReused { field: FIELDS[15] },
-            Some(Refusal::ReversalReused { .. }) => Refusal::CorrectionReused { field: FIELDS[17] },
-            Some(Refusal::CorrectionReused { .. }) => Refusal::SerialKeyReused,
-            Some(Refusal::SerialKeyReused) => Refusal::OtherSerialKey,
-            Some(Refusal::OtherSerialKey) => Refusal::FloorRequired,
-            Some(Refusal::FloorRequired) => Refusal::SeriesUnknown,
-            Some(Refusal::SeriesUnknown) => Refusal::StockExhausted,
-            Some(Refusal::StockExhausted) => Refusal::OrderUnknown,
-            Some(Refusal::OrderUnknown) => Refusal::RefundUnknown,
-            Some(Refusal::RefundUnknown) => Refusal::OrderNotIssued,
-            Some(Refusal::OrderNotIssued) => Refusal::OrderIssued,
-            Some(Refusal::OrderIssued) => Refusal::OrderExpired,
-            Some(Refusal::OrderExpired) => Refusal::OrderVoided,
-            Some(Refusal::OrderVoided) => Refusal::OrderStamped,
-            Some(Refusal::OrderStamped) => Refusal::OrderExhausted,
-            Some(Refusal::OrderExhausted) => Refusal::BalanceExhausted,
-            Some(Refusal::BalanceExhausted) => Refusal::VoidWindowClosed,
-            Some(Refusal::VoidWindowClosed) => Refusal::RefundAmountWrong,
-            Some(Refusal::RefundAmountWrong) => Refusal::PolicyVersionSkipped,
-            Some(Refusal::PolicyVersionSkipped) => Refusal::PaymentUnknown,
-            Some(Refusal::PaymentUnknown) => Refusal::EntryUnknown,
-            Some(Refusal::EntryUnknown) => Refusal::PaymentReversed,
-            Some(Refusal::PaymentReversed) => Refusal::RefundSettled,
-            Some(Refusal::RefundSettled) => Refusal::ReversalTooLarge,
-            Some(Refusal::ReversalTooLarge) => Refusal::ReversalsFull,
-            Some(Refusal::ReversalsFull) => return None,
-        })
-    }
-
     fn payment_outcome_after(outcome: Option<&PaymentOutcome>) -> Option<PaymentOutcome> {
         Some(match outcome {
             None => PaymentOutcome::Applied(SerialRange {
@@ -301,11 +263,8 @@ mod tests {
             Some(Outcome::RestoreRecorded) => Outcome::SerialsSkipped(SerialGap { first: 7, end: 90 }),
             Some(Outcome::SerialsSkipped(_)) => Outcome::SerialKeyRotated,
             Some(Outcome::SerialKeyRotated) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
-            Some(Outcome::PaymentRecorded(outcome)) => match payment_outcome_after(Some(outcome)) {
-                Some(next) => Outcome::PaymentRecorded(next),
-                None => Outcome::Refused(refusal_after(None)?),
-            },
-            Some(Outcome::Refused(refusal)) => Outcome::Refused(refusal_after(Some(*refusal))?),
+            Some(Outcome::PaymentRecorded(outcome)) => Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?),
+            Some(Outcome::Refused(_)) => return None,
             // `tests/storage/golden.rs` round-trips these two.
             Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_)) => return None,
         })
@@ -314,7 +273,8 @@ mod tests {
     #[test]
     fn every_reply_round_trips() {
         let outcomes = successors(outcome_after(None), |outcome| outcome_after(Some(outcome)));
-        for (outcome, offset) in outcomes.zip(0..) {
+        let refusals = FIELDS.into_iter().flat_map(Refusal::all).map(Outcome::Refused);
+        for (outcome, offset) in outcomes.chain(refusals).zip(0..) {
             let reply = Reply { place: Place { log_index: 9, offset }, replayed: offset % 2 == 1, outcome };
             assert_eq!(reply_from_proto(&reply_to_proto(&reply)), Ok(reply));
         }

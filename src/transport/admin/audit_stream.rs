@@ -18,11 +18,11 @@ use crate::proto::admin;
 use crate::storage::audit::{AuditHash, AuditRecord};
 use crate::storage::codec::decode_audit_record;
 use crate::storage::{LedgerStore, RocksView, StorageError};
-use crate::transport::admin::events::events;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
+use crate::transport::wire::events;
 
 /// Returns the index after the last applied entry, as confirmed by a linearizable read.
 ///

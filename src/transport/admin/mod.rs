@@ -8,7 +8,6 @@ pub(super) mod console;
 #[cfg(feature = "drill-controls")]
 pub(super) mod drill;
 mod drill_ledger;
-pub(super) mod events;
 pub(super) mod exports;
 mod keys;
 pub mod members;
@@ -31,11 +30,10 @@ use crate::proto::admin::GetStatusResponse;
 use crate::proto::storage::MemberNode;
 use crate::proto::v1;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Handler;
+use crate::transport::handler::{Handler, unexpected_reply};
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::{self, ClusterIdentity, DialOverrides, GrpcPeers};
-use crate::transport::wire;
 use members::Members;
 use pagination::Paginator;
 use streaming::ResponseStreamLimiter;
@@ -152,13 +150,10 @@ impl Admin {
         about: (&'static str, String),
         within: Duration,
     ) -> Result<v1::Receipt, Failure> {
-        let submitted = self.handler.submit(vec![command], within).await?;
-        let reply = submitted.replies.into_iter().next();
-        let receipt = reply.as_ref().map(|reply| wire::receipt(reply.place, reply.replayed, submitted.term));
-        match (reply.map(|reply| reply.outcome), receipt) {
-            (Some(outcome), Some(receipt)) if outcome == *done => Ok(receipt),
-            (Some(Outcome::Refused(refusal)), receipt) => Err(Failure::refused(refusal, receipt).about(about.0, about.1)),
-            _ => Err(Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command")),
+        match self.handler.execute(command, within).await? {
+            (receipt, outcome) if outcome == *done => Ok(receipt),
+            (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1)),
+            _ => Err(unexpected_reply()),
         }
     }
 }

@@ -8,8 +8,8 @@ use super::Admin;
 use crate::domain::{Command, Outcome};
 use crate::proto::admin::payment_service_server::PaymentService;
 use crate::proto::{admin, v1};
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Handler;
+use crate::transport::errors::Failure;
+use crate::transport::handler::{Handler, unexpected_reply};
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::security::Rights;
@@ -37,13 +37,9 @@ impl Payments {
         respond: fn(Option<v1::Receipt>, Outcome) -> Option<A>,
     ) -> Result<Response<A>, Status> {
         let command = Rights::of(&request).attribute(validate(request.get_ref()).map_err(Failure::from)?)?;
-        let submitted = self.handler.submit(vec![command], deadline::budget(request.metadata())).await?;
-        let unexpected = || Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command");
-        let reply = submitted.replies.into_iter().next().ok_or_else(unexpected)?;
-        let receipt = Some(wire::receipt(reply.place, reply.replayed, submitted.term));
-        match reply.outcome {
-            Outcome::Refused(refusal) => Err(Failure::refused(refusal, receipt).status()),
-            outcome => Ok(Response::new(respond(receipt, outcome).ok_or_else(unexpected)?)),
+        match self.handler.execute(command, deadline::budget(request.metadata())).await? {
+            (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt)).status()),
+            (receipt, outcome) => Ok(Response::new(respond(Some(receipt), outcome).ok_or_else(unexpected_reply)?)),
         }
     }
 }

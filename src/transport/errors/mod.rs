@@ -172,6 +172,12 @@ reasons! {
     FinalizeIncomplete "FINALIZE_INCOMPLETE" Unavailable Unknown;
 }
 
+impl Reason {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|reason| reason.name() == name)
+    }
+}
+
 /// API error, before it is converted for the wire.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
@@ -224,40 +230,7 @@ impl Failure {
 
     #[must_use]
     pub fn refused(refusal: Refusal, receipt: Option<v1::Receipt>) -> Self {
-        let reason = match refusal {
-            Refusal::LevelTooLow => Reason::LevelTooLow,
-            Refusal::NotPermitted => Reason::NotPermitted,
-            Refusal::SeriesReused { .. } => Reason::SeriesReused,
-            Refusal::OrderIdReused { .. } => Reason::OrderIdReused,
-            Refusal::PaymentIdReused { .. } => Reason::PaymentIdReused,
-            Refusal::RefundReused { .. } => Reason::RefundReused,
-            Refusal::PolicyVersionReused { .. } => Reason::PolicyVersionReused,
-            Refusal::SerialKeyReused => Reason::SerialKeyReused,
-            Refusal::OtherSerialKey => Reason::OtherSerialKey,
-            Refusal::FloorRequired => Reason::FloorRequired,
-            Refusal::SeriesUnknown => Reason::SeriesUnknown,
-            Refusal::StockExhausted => Reason::StockExhausted,
-            Refusal::OrderUnknown => Reason::OrderUnknown,
-            Refusal::RefundUnknown => Reason::RefundUnknown,
-            Refusal::OrderNotIssued => Reason::OrderNotIssued,
-            Refusal::OrderIssued => Reason::OrderIssued,
-            Refusal::OrderExpired => Reason::OrderExpired,
-            Refusal::OrderVoided => Reason::OrderVoided,
-            Refusal::OrderStamped => Reason::OrderStamped,
-            Refusal::OrderExhausted => Reason::OrderExhausted,
-            Refusal::BalanceExhausted => Reason::BalanceExhausted,
-            Refusal::VoidWindowClosed => Reason::VoidWindowClosed,
-            Refusal::RefundAmountWrong => Reason::RefundAmountWrong,
-            Refusal::PolicyVersionSkipped => Reason::PolicyVersionSkipped,
-            Refusal::ReversalReused { .. } => Reason::ReversalReused,
-            Refusal::CorrectionReused { .. } => Reason::CorrectionReused,
-            Refusal::PaymentUnknown => Reason::PaymentUnknown,
-            Refusal::EntryUnknown => Reason::EntryUnknown,
-            Refusal::PaymentReversed => Reason::PaymentReversed,
-            Refusal::RefundSettled => Reason::RefundSettled,
-            Refusal::ReversalTooLarge => Reason::ReversalTooLarge,
-            Refusal::ReversalsFull => Reason::ReversalsFull,
-        };
+        let reason = Reason::from_name(refusal.reason()).expect("`refusal_keeps_its_name_and_has_no_effect` finds every row");
         Self { field: refusal.field().map(str::to_owned), receipt, ..Self::new(reason, refusal.to_string()) }
     }
 
@@ -427,31 +400,7 @@ mod tests {
 
     #[test]
     fn refusal_keeps_its_name_and_has_no_effect() {
-        let refusals = [
-            Refusal::LevelTooLow,
-            Refusal::SeriesReused { field: "capacity" },
-            Refusal::OrderIdReused { field: "quantity" },
-            Refusal::PaymentIdReused { field: "amount_idr" },
-            Refusal::RefundReused { field: "reference" },
-            Refusal::PolicyVersionReused { field: "void_window_ms" },
-            Refusal::SerialKeyReused,
-            Refusal::OtherSerialKey,
-            Refusal::SeriesUnknown,
-            Refusal::StockExhausted,
-            Refusal::OrderUnknown,
-            Refusal::RefundUnknown,
-            Refusal::OrderNotIssued,
-            Refusal::OrderIssued,
-            Refusal::OrderExpired,
-            Refusal::OrderVoided,
-            Refusal::OrderStamped,
-            Refusal::OrderExhausted,
-            Refusal::BalanceExhausted,
-            Refusal::VoidWindowClosed,
-            Refusal::RefundAmountWrong,
-            Refusal::PolicyVersionSkipped,
-        ];
-        for refusal in refusals {
+        for refusal in Refusal::all("quantity") {
             let failure = Failure::refused(refusal, None);
             assert_eq!((failure.reason.name(), failure.reason.effect()), (refusal.reason(), Effect::None));
             assert_eq!(failure.command_error().field, refusal.field().unwrap_or_default());

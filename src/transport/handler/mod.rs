@@ -13,18 +13,15 @@ use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
 use crate::domain::serial_code;
 use crate::domain::serial_keys::KeyRing;
-use crate::domain::{
-    Command, DrillId, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, SeriesCode, StampNumber,
-};
+use crate::domain::{Command, DrillId, KeyCheck, LedgerView, Outcome, SerialRange, StampNumber};
 use crate::limits;
 use crate::proto::v1;
-use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::storage::StorageError;
 use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter};
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::security::Rights;
-use crate::transport::wire::{self, validate};
+use crate::transport::wire;
 use key_check::Keys;
 use read_pool::{ReadPool, ReadPoolError};
 
@@ -120,7 +117,7 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Submits commands, in order with `stream` if they arrived on one. They are enqueued when the
     /// future is first polled.
-    async fn submit_from(
+    pub(super) async fn submit_from(
         &self,
         stream: Option<&StreamOrder>,
         commands: Vec<Command>,
@@ -169,129 +166,11 @@ impl<N: LedgerNode> Handler<N> {
         full.into_iter().find_map(|(is_full, what)| is_full.then_some(what))
     }
 
-    /// Submits one command and converts its reply for the wire.
-    pub(super) async fn submit_one(
-        &self,
-        command: Command,
-        rights: &Rights,
-        within: Duration,
-    ) -> Result<CommandResponse, Failure> {
-        let deadline = Instant::now() + within;
-        let submitted = self.submit(vec![rights.attribute(command)?], within).await?;
+    /// Submits one command. Its outcome may be a refusal.
+    pub(super) async fn execute(&self, command: Command, within: Duration) -> Result<(v1::Receipt, Outcome), Failure> {
+        let submitted = self.submit(vec![command], within).await?;
         let reply = submitted.replies.into_iter().next().ok_or_else(unexpected_reply)?;
-        self.command_response(reply, submitted.term, deadline, &mut CodeBudget::per_response(rights)).await
-    }
-
-    /// Submits a batch. `results[i]` is the result of `commands[i]`, whatever happens to the
-    /// others. `stream` is the stream that it arrived on, if any. The batch is enqueued when the
-    /// future is first polled.
-    pub(super) async fn submit_batch(
-        &self,
-        batch: v1::SubmitBatchRequest,
-        rights: &Rights,
-        stream: Option<&StreamOrder>,
-        within: Duration,
-    ) -> v1::SubmitBatchResponse {
-        let deadline = Instant::now() + within;
-        let mut commands = Vec::with_capacity(batch.commands.len());
-        let bad: Vec<Option<Failure>> = (batch.commands.iter().enumerate())
-            .map(|(index, command)| rights.attribute(validate::batch_command(index, command)?))
-            .map(|checked| checked.map(|command| commands.push(command)).err())
-            .collect();
-        let submitted = if commands.is_empty() {
-            Ok(Submitted { term: 0, replies: Vec::new() })
-        } else {
-            self.submit_from(stream, commands, within).await
-        };
-        let (term, mut replies) = match &submitted {
-            Ok(submitted) => (submitted.term, submitted.replies.iter()),
-            Err(_) => (0, [].iter()),
-        };
-        let mut budget = CodeBudget::per_response(rights);
-        let mut results = Vec::with_capacity(bad.len());
-        for bad in bad {
-            let answer = match (bad, &submitted) {
-                (Some(bad), _) => Err(bad),
-                (None, Err(failure)) => Err(failure.clone()),
-                (None, Ok(_)) => match replies.next() {
-                    Some(reply) => self.command_response(reply.clone(), term, deadline, &mut budget).await,
-                    None => Err(unexpected_reply()),
-                },
-            };
-            let answer = answer.unwrap_or_else(|failure| CommandResponse::Error(failure.command_error()));
-            results.push(v1::CommandResult { result: Some(answer) });
-        }
-        v1::SubmitBatchResponse { batch_id: batch.batch_id, results }
-    }
-
-    async fn command_response(
-        &self,
-        reply: Reply,
-        term: u64,
-        deadline: Instant,
-        budget: &mut CodeBudget,
-    ) -> Result<CommandResponse, Failure> {
-        let receipt = wire::receipt(reply.place, reply.replayed, term);
-        match reply.outcome {
-            Outcome::OrderPlaced { amount, expires_at } => Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
-                receipt: Some(receipt),
-                amount_idr: wire::idr(amount),
-                expires_at_ms: wire::ms(expires_at.0),
-            })),
-            Outcome::PaymentRecorded(outcome) => {
-                let serials = match &outcome {
-                    PaymentOutcome::Applied(range) => {
-                        let printed = self.range_with_codes(range, deadline, budget).await;
-                        // The command took effect, even if the codes cannot be returned.
-                        Some(printed.map_err(|failure| failure.of_executed(receipt))?)
-                    }
-                    _ => None,
-                };
-                let outcome = wire::payment_outcome(&outcome).into();
-                Ok(CommandResponse::RecordPayment(v1::RecordPaymentResponse { receipt: Some(receipt), outcome, serials }))
-            }
-            Outcome::OrderCancelled => Ok(CommandResponse::CancelOrder(v1::CancelOrderResponse { receipt: Some(receipt) })),
-            Outcome::OrderVoided { refund } => {
-                Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse { receipt: Some(receipt), refund_idr: wire::idr(refund) }))
-            }
-            Outcome::DocumentStamped { series, number } => Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
-                receipt: Some(receipt),
-                series_code: series.to_string(),
-                number: number.get(),
-                code: self.code_of_stamping(series, number, receipt, deadline).await?,
-            })),
-            Outcome::StampedFromAccount { order, series, number } => {
-                Ok(CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
-                    receipt: Some(receipt),
-                    order_id: order.to_string(),
-                    series_code: series.to_string(),
-                    number: number.get(),
-                    code: self.code_of_stamping(series, number, receipt, deadline).await?,
-                }))
-            }
-            Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
-            Outcome::SeriesOpened
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::RefundSettled
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::PolicySet => Err(unexpected_reply()),
-        }
-    }
-
-    async fn code_of_stamping(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-        receipt: v1::Receipt,
-        deadline: Instant,
-    ) -> Result<String, Failure> {
-        // The command took effect, even if the code cannot be returned.
-        let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
-        Ok(serial_code::encode(key, series, number).as_str().to_owned())
+        Ok((wire::receipt(reply.place, reply.replayed, submitted.term), reply.outcome))
     }
 
     /// Converts a range with its serial codes, or without them if they do not all fit the response.
@@ -369,7 +248,7 @@ impl<N: LedgerNode> Handler<N> {
         deadline: tokio::time::Instant,
         read: impl Future<Output = Result<Result<T, StorageError>, ReadPoolError>>,
     ) -> Result<T, Failure> {
-        let slow = |_| Failure::new(Reason::Overloaded, "the ledger was not read within the deadline: the disk may be slow");
+        let slow = |_| Failure::new(Reason::NotInTime, "the ledger was not read before the deadline");
         let looked_up = tokio::time::timeout_at(deadline, read).await.map_err(slow)?;
         looked_up.map_err(|error| self.pool_failure(error))?.map_err(|error| self.stop_for(error))
     }
@@ -396,6 +275,6 @@ impl<N: LedgerNode> Handler<N> {
 }
 
 /// Error for a reply that belongs to another kind of command. That is a bug, never a refusal.
-fn unexpected_reply() -> Failure {
+pub(super) fn unexpected_reply() -> Failure {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command")
 }

@@ -4,26 +4,30 @@
 //! all go through [`Handler`].
 
 mod accounts;
+mod batch;
 mod look_ups;
 pub(super) mod stamps;
 mod stream;
 mod verify;
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use futures_util::stream::BoxStream;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::domain::{Command, Outcome, PaymentOutcome, SeriesCode, StampNumber, serial_code};
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Handler;
+use crate::transport::handler::{CodeBudget, Handler, unexpected_reply};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::security::Rights;
-use crate::transport::wire::{deadline, validate};
+use crate::transport::wire::validate::{self, BadField};
+use crate::transport::wire::{self, deadline};
 
 pub struct Issuance<N> {
     handler: Handler<N>,
@@ -37,120 +41,146 @@ impl<N: LedgerNode> Issuance<N> {
     pub fn new(handler: Handler<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
         Self { handler, calls, stop }
     }
+
+    /// Serves a unary write. An error names the resource that `about` gives.
+    async fn write<Q: Sync, A>(
+        &self,
+        request: Request<Q>,
+        validate: fn(&Q) -> Result<Command, BadField>,
+        about: fn(&Q) -> (&'static str, &str),
+        response: fn(CommandResponse) -> Option<A>,
+    ) -> Result<Response<A>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let (command, deadline) = (validate(request.get_ref()).map_err(Failure::from)?, Instant::now() + within);
+        let responded = async {
+            let (receipt, outcome) = self.handler.execute(rights.attribute(command)?, within).await?;
+            self.handler.command_response(receipt, outcome, deadline, &mut CodeBudget::per_response(&rights)).await
+        };
+        let responded = responded.await.map_err(|failure| {
+            if failure.reason == Reason::StockExhausted {
+                self.calls.stock_exhausted.add(1);
+            }
+            let (kind, name) = about(request.get_ref());
+            failure.about(kind, name)
+        })?;
+        Ok(Response::new(response(responded).ok_or_else(unexpected_reply)?))
+    }
 }
 
-/// Error for a reply that belongs to another kind of command, which is a bug.
-fn unexpected_reply() -> Status {
-    Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
+impl<N: LedgerNode> Handler<N> {
+    /// Converts the outcome of one of this service's commands.
+    async fn command_response(
+        &self,
+        receipt: v1::Receipt,
+        outcome: Outcome,
+        deadline: Instant,
+        budget: &mut CodeBudget,
+    ) -> Result<CommandResponse, Failure> {
+        match outcome {
+            Outcome::OrderPlaced { amount, expires_at } => Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
+                receipt: Some(receipt),
+                amount_idr: wire::idr(amount),
+                expires_at_ms: wire::ms(expires_at.0),
+            })),
+            Outcome::PaymentRecorded(outcome) => {
+                let serials = match &outcome {
+                    PaymentOutcome::Applied(range) => {
+                        let printed = self.range_with_codes(range, deadline, budget).await;
+                        // The command took effect, even if the codes cannot be returned.
+                        Some(printed.map_err(|failure| failure.of_executed(receipt))?)
+                    }
+                    _ => None,
+                };
+                let outcome = wire::payment_outcome(&outcome).into();
+                Ok(CommandResponse::RecordPayment(v1::RecordPaymentResponse { receipt: Some(receipt), outcome, serials }))
+            }
+            Outcome::OrderCancelled => Ok(CommandResponse::CancelOrder(v1::CancelOrderResponse { receipt: Some(receipt) })),
+            Outcome::OrderVoided { refund } => {
+                Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse { receipt: Some(receipt), refund_idr: wire::idr(refund) }))
+            }
+            Outcome::DocumentStamped { series, number } => Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
+                receipt: Some(receipt),
+                series_code: series.to_string(),
+                number: number.get(),
+                code: self.code_of_stamping(series, number, receipt, deadline).await?,
+            })),
+            Outcome::StampedFromAccount { order, series, number } => {
+                Ok(CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
+                    receipt: Some(receipt),
+                    order_id: order.to_string(),
+                    series_code: series.to_string(),
+                    number: number.get(),
+                    code: self.code_of_stamping(series, number, receipt, deadline).await?,
+                }))
+            }
+            Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
+            _ => Err(unexpected_reply()),
+        }
+    }
+
+    async fn code_of_stamping(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+        receipt: v1::Receipt,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
+        // The command took effect, even if the code cannot be returned.
+        let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
+        Ok(serial_code::encode(key, series, number).as_str().to_owned())
+    }
+}
+
+/// Selects one kind of response.
+macro_rules! only {
+    ($kind:ident) => {
+        |response| if let CommandResponse::$kind(response) = response { Some(response) } else { None }
+    };
 }
 
 #[tonic::async_trait]
 impl<N: LedgerNode> IssuanceService for Issuance<N> {
     async fn place_order(&self, request: Request<v1::PlaceOrderRequest>) -> Result<Response<v1::PlaceOrderResponse>, Status> {
-        self.calls
-            .place_order
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::place_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::PlaceOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => {
-                        if failure.reason == Reason::StockExhausted {
-                            self.calls.stock_exhausted.add(1);
-                        }
-                        Err(failure.about("order", &request.get_ref().order_id).status())
-                    }
-                }
-            })
-            .await
+        let written = self.write(request, validate::place_order, |it| ("order", &it.order_id), only!(PlaceOrder));
+        self.calls.place_order.count(written).await
     }
 
     async fn record_payment(
         &self,
         request: Request<v1::RecordPaymentRequest>,
     ) -> Result<Response<v1::RecordPaymentResponse>, Status> {
-        self.calls
-            .record_payment
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::record_payment(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::RecordPayment(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => Err(failure.about("payment", &request.get_ref().payment_id).status()),
-                }
-            })
-            .await
+        let written = self.write(request, validate::record_payment, |it| ("payment", &it.payment_id), only!(RecordPayment));
+        self.calls.record_payment.count(written).await
     }
 
     async fn cancel_order(
         &self,
         request: Request<v1::CancelOrderRequest>,
     ) -> Result<Response<v1::CancelOrderResponse>, Status> {
-        self.calls
-            .cancel_order
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::cancel_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::CancelOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
-                }
-            })
-            .await
+        let written = self.write(request, validate::cancel_order, |it| ("order", &it.order_id), only!(CancelOrder));
+        self.calls.cancel_order.count(written).await
     }
 
     async fn void_order(&self, request: Request<v1::VoidOrderRequest>) -> Result<Response<v1::VoidOrderResponse>, Status> {
-        self.calls
-            .void_order
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::void_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::VoidOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
-                }
-            })
-            .await
+        let written = self.write(request, validate::void_order, |it| ("order", &it.order_id), only!(VoidOrder));
+        self.calls.void_order.count(written).await
     }
 
     async fn stamp_document(
         &self,
         request: Request<v1::StampDocumentRequest>,
     ) -> Result<Response<v1::StampDocumentResponse>, Status> {
-        self.calls
-            .stamp_document
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::stamp_document(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::StampDocument(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
-                }
-            })
-            .await
+        let written = self.write(request, validate::stamp_document, |it| ("order", &it.order_id), only!(StampDocument));
+        self.calls.stamp_document.count(written).await
     }
 
     async fn stamp_from_account(
         &self,
         request: Request<v1::StampFromAccountRequest>,
     ) -> Result<Response<v1::StampFromAccountResponse>, Status> {
-        self.calls
-            .stamp_from_account
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::stamp_from_account(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, &Rights::of(&request), within).await {
-                    Ok(CommandResponse::StampFromAccount(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(unexpected_reply()),
-                    Err(failure) => Err(failure.about("account", &request.get_ref().account_id).status()),
-                }
-            })
-            .await
+        let written =
+            self.write(request, validate::stamp_from_account, |it| ("account", &it.account_id), only!(StampFromAccount));
+        self.calls.stamp_from_account.count(written).await
     }
 
     async fn get_order(&self, request: Request<v1::GetOrderRequest>) -> Result<Response<v1::GetOrderResponse>, Status> {

@@ -76,7 +76,7 @@ impl From<Status> for Problem {
         let details = status.get_error_details();
         let info = details.error_info();
         // A status without a reason says nothing about the effect.
-        let reason = info.and_then(|info| Reason::ALL.iter().copied().find(|reason| reason.name() == info.reason));
+        let reason = info.and_then(|info| Reason::from_name(&info.reason));
         let reason = reason.unwrap_or(Reason::OutcomeUnknown);
         let mut metadata: BTreeMap<_, _> = info.into_iter().flat_map(|info| info.metadata.clone()).collect();
         metadata.remove("effect");

@@ -5,14 +5,17 @@
 
 pub mod deadline;
 pub mod filters;
+mod history;
 mod payments;
 pub mod validate;
 
+pub(crate) use history::events;
+pub use history::logged_command;
 pub use payments::{correction, payment_state_of, reversed_payment};
 
 use crate::domain::{
-    Command, KeyCheck, Order, OrderState, Payment, PaymentDetails, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms,
-    Refund, RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
+    KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason,
+    Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
 };
 use crate::proto::{admin, v1};
 
@@ -255,76 +258,4 @@ pub fn totals(totals: &Totals) -> admin::Totals {
 #[must_use]
 pub fn key_rotation(from: KeyCheck, to: KeyCheck) -> admin::SerialKeyRotation {
     admin::SerialKeyRotation { from_key_check: hex::encode(from), to_key_check: hex::encode(to) }
-}
-
-/// Converts a command as it is stored in the log.
-#[must_use]
-pub fn logged_command(command: &Command) -> admin::logged_command::Command {
-    use admin::logged_command::Command as Logged;
-    match command {
-        Command::OpenSeries(terms) => Logged::OpenSeries(admin::OpenSeriesRequest {
-            series_code: terms.code().as_str().to_owned(),
-            first_number: terms.first_number().get(),
-            capacity: terms.capacity(),
-            face_value_idr: idr(terms.face_value()),
-            payment_window_ms: ms(terms.payment_window_ms()),
-            floor: terms.floor(),
-        }),
-        Command::PlaceOrder { order, account, series, quantity } => Logged::PlaceOrder(v1::PlaceOrderRequest {
-            order_id: order.to_string(),
-            account_id: account.as_str().to_owned(),
-            series_code: series.as_str().to_owned(),
-            quantity: quantity.get(),
-        }),
-        Command::RecordPayment { payment, order, amount } => {
-            Logged::RecordPayment(payments::record_request(payment, *order, *amount, &PaymentDetails::default()))
-        }
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            Logged::RecordPayment(payments::record_request(payment, *order, *amount, details))
-        }
-        Command::ReversePayment { payment, reference, kind, amount } => {
-            Logged::ReversePayment(payments::reverse_request(payment, reference, *kind, *amount))
-        }
-        Command::CorrectEntry { payment, entry, reason } => {
-            Logged::CorrectEntry(payments::correct_request(payment, *entry, reason))
-        }
-        Command::VoidForSellerFault { order } => {
-            Logged::VoidForSellerFault(v1::VoidOrderRequest { order_id: order.to_string() })
-        }
-        Command::CancelOrder { order } => Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() }),
-        Command::VoidOrder { order } => Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() }),
-        Command::StampDocument { order, document } => Logged::StampDocument(v1::StampDocumentRequest {
-            order_id: order.to_string(),
-            document_sha256: document.as_bytes().to_vec(),
-        }),
-        Command::StampFromAccount { account, document } => Logged::StampFromAccount(v1::StampFromAccountRequest {
-            account_id: account.as_str().to_owned(),
-            document_sha256: document.as_bytes().to_vec(),
-        }),
-        Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(admin::SettleRefundRequest {
-            gateway: payment.gateway.as_str().to_owned(),
-            payment_id: payment.payment_id.as_str().to_owned(),
-            amount_idr: idr(*amount),
-            reference: reference.as_str().to_owned(),
-        }),
-        Command::SetPolicy(terms) => Logged::SetPolicy(admin::SetPolicyRequest {
-            version: terms.version(),
-            void_refund_percent: terms.void_refund_percent().get(),
-            void_window_ms: ms(terms.void_window_ms()),
-        }),
-        Command::ExpireOrders { limit } => Logged::ExpireOrders(admin::ExpireOrders { limit: *limit }),
-        Command::RecordRestore { old_cluster, at_ms } => Logged::RecordRestore(admin::RecordRestore {
-            old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
-            restored_at_ms: ms(*at_ms),
-        }),
-        Command::Drill(drill) => {
-            let command = Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
-            Logged::Drill(Box::new(admin::DrillCommand { drill_id: drill.0.get(), command }))
-        }
-        Command::Attributed(attributed) => logged_command(&attributed.1),
-        Command::SkipSerials { series, floor } => {
-            Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
-        }
-        Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
-    }
 }

@@ -1,0 +1,192 @@
+//! The history on the wire: commands as the log export shows them, and the events of those that
+//! took effect, in log order.
+
+use std::iter::once;
+
+use super::{idr, key_rotation, ms, payments};
+use crate::domain::{Command, DrillId, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ReversedPayment, Rupiah};
+use crate::proto::admin::ledger_event::Event;
+use crate::proto::{admin, v1};
+use crate::storage::audit::{AuditRecord, AuditedCommand};
+
+/// Converts a command as it is stored in the log.
+#[must_use]
+pub fn logged_command(command: &Command) -> admin::logged_command::Command {
+    use admin::logged_command::Command as Logged;
+    match command {
+        Command::OpenSeries(terms) => Logged::OpenSeries(admin::OpenSeriesRequest {
+            series_code: terms.code().as_str().to_owned(),
+            first_number: terms.first_number().get(),
+            capacity: terms.capacity(),
+            face_value_idr: idr(terms.face_value()),
+            payment_window_ms: ms(terms.payment_window_ms()),
+            floor: terms.floor(),
+        }),
+        Command::PlaceOrder { order, account, series, quantity } => Logged::PlaceOrder(v1::PlaceOrderRequest {
+            order_id: order.to_string(),
+            account_id: account.as_str().to_owned(),
+            series_code: series.as_str().to_owned(),
+            quantity: quantity.get(),
+        }),
+        Command::RecordPayment { payment, order, amount } => {
+            Logged::RecordPayment(payments::record_request(payment, *order, *amount, &PaymentDetails::default()))
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            Logged::RecordPayment(payments::record_request(payment, *order, *amount, details))
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => {
+            Logged::ReversePayment(payments::reverse_request(payment, reference, *kind, *amount))
+        }
+        Command::CorrectEntry { payment, entry, reason } => {
+            Logged::CorrectEntry(payments::correct_request(payment, *entry, reason))
+        }
+        Command::VoidForSellerFault { order } => {
+            Logged::VoidForSellerFault(v1::VoidOrderRequest { order_id: order.to_string() })
+        }
+        Command::CancelOrder { order } => Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() }),
+        Command::VoidOrder { order } => Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() }),
+        Command::StampDocument { order, document } => Logged::StampDocument(v1::StampDocumentRequest {
+            order_id: order.to_string(),
+            document_sha256: document.as_bytes().to_vec(),
+        }),
+        Command::StampFromAccount { account, document } => Logged::StampFromAccount(v1::StampFromAccountRequest {
+            account_id: account.as_str().to_owned(),
+            document_sha256: document.as_bytes().to_vec(),
+        }),
+        Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(admin::SettleRefundRequest {
+            gateway: payment.gateway.as_str().to_owned(),
+            payment_id: payment.payment_id.as_str().to_owned(),
+            amount_idr: idr(*amount),
+            reference: reference.as_str().to_owned(),
+        }),
+        Command::SetPolicy(terms) => Logged::SetPolicy(admin::SetPolicyRequest {
+            version: terms.version(),
+            void_refund_percent: terms.void_refund_percent().get(),
+            void_window_ms: ms(terms.void_window_ms()),
+        }),
+        Command::ExpireOrders { limit } => Logged::ExpireOrders(admin::ExpireOrders { limit: *limit }),
+        Command::RecordRestore { old_cluster, at_ms } => Logged::RecordRestore(admin::RecordRestore {
+            old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
+            restored_at_ms: ms(*at_ms),
+        }),
+        Command::Drill(drill) => {
+            let command = Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
+            Logged::Drill(Box::new(admin::DrillCommand { drill_id: drill.0.get(), command }))
+        }
+        Command::Attributed(attributed) => logged_command(&attributed.1),
+        Command::SkipSerials { series, floor } => {
+            Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
+        }
+        Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
+    }
+}
+
+/// Returns the events of one record in a drill's ledger or the real one, or none if its entry
+/// changed nothing there.
+#[must_use]
+pub(crate) fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
+    let of_one = |(offset, audited)| {
+        let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
+        command_events(audited, drill).into_iter().map(event)
+    };
+    (0..).zip(record.body.commands()).flat_map(of_one).collect()
+}
+
+fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event> {
+    let (ledger, command) = audited.command.in_ledger();
+    if audited.reply.replayed || ledger != drill {
+        return Vec::new();
+    }
+    let event = match (command, &audited.reply.outcome) {
+        (_, Outcome::Refused(_)) => return Vec::new(),
+        (Command::ExpireOrders { .. }, _) => {
+            let expired = |order: &_| Event::OrderExpired(order_ended(order));
+            return audited.expired.iter().map(expired).collect();
+        }
+        (Command::PlaceOrder { order, account, series, quantity }, Outcome::OrderPlaced { amount, expires_at }) => {
+            Event::OrderPlaced(admin::OrderPlaced {
+                order_id: order.to_string(),
+                account_id: account.as_str().to_owned(),
+                series_code: series.as_str().to_owned(),
+                quantity: quantity.get(),
+                amount_idr: idr(*amount),
+                expires_at_ms: ms(expires_at.0),
+            })
+        }
+        (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(outcome)) => {
+            payment_recorded(payment, *order, *amount, Rupiah::ZERO, outcome)
+        }
+        (Command::RecordDetailedPayment { payment, order, amount, details }, Outcome::PaymentRecorded(outcome)) => {
+            payment_recorded(payment, *order, *amount, details.fee, outcome)
+        }
+        (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
+        (_, Outcome::EntryCorrected(correction)) => {
+            let voided = correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
+            return once(Event::EntryCorrected(super::correction(correction))).chain(voided).collect();
+        }
+        (Command::CancelOrder { order }, _) => Event::OrderCancelled(order_ended(order)),
+        (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
+            order_voided(*order, *refund)
+        }
+        (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
+        | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) => {
+            Event::DocumentStamped(admin::DocumentStamped {
+                order_id: order.to_string(),
+                document_sha256: document.as_bytes().to_vec(),
+                series_code: series.as_str().to_owned(),
+                number: number.get(),
+            })
+        }
+        (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
+            Event::SerialsSkipped(admin::SerialsSkipped { series_code: series.to_string(), gap: Some(super::serial_gap(*gap)) })
+        }
+        (command, _) => match logged_command(command) {
+            admin::logged_command::Command::OpenSeries(terms) => Event::SeriesOpened(terms),
+            admin::logged_command::Command::SettleRefund(refund) => Event::RefundSettled(refund),
+            admin::logged_command::Command::SetPolicy(terms) => Event::PolicySet(terms),
+            admin::logged_command::Command::RecordRestore(restore) => Event::HistoryRestored(restore),
+            admin::logged_command::Command::RotateSerialKey(rotation) => Event::SerialKeyRotated(rotation),
+            // The ledger never produces this outcome. A replay of the audit record would report it.
+            _ => return Vec::new(),
+        },
+    };
+    vec![event]
+}
+
+fn payment_recorded(payment: &PaymentName, order: OrderId, amount: Rupiah, fee: Rupiah, outcome: &PaymentOutcome) -> Event {
+    let serials = match outcome {
+        PaymentOutcome::Applied(range) => Some(super::serial_range(range, Vec::new())),
+        _ => None,
+    };
+    Event::PaymentRecorded(admin::PaymentRecorded {
+        payment: Some(super::payment_name(payment)),
+        order_id: order.to_string(),
+        amount_idr: idr(amount),
+        outcome: super::payment_outcome(outcome).into(),
+        serials,
+        fee_idr: idr(fee),
+    })
+}
+
+/// Also reports the effects by their own events, for consumers that do not know reversals.
+fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
+    let ReversedPayment { payment, order, reversal } = reversed;
+    let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));
+    let settled = reversal.settles_refund.then(|| {
+        Event::RefundSettled(admin::SettleRefundRequest {
+            gateway: payment.gateway.to_string(),
+            payment_id: payment.payment_id.to_string(),
+            amount_idr: idr(reversal.refund_part),
+            reference: reversal.reference.to_string(),
+        })
+    });
+    once(Event::PaymentReversed(super::reversed_payment(reversed))).chain(voided).chain(settled).collect()
+}
+
+fn order_voided(order: OrderId, refund: Rupiah) -> Event {
+    Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: idr(refund) })
+}
+
+fn order_ended(order: &OrderId) -> admin::OrderEnded {
+    admin::OrderEnded { order_id: order.to_string() }
+}
