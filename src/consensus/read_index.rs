@@ -5,6 +5,7 @@
 //! reads that arrived before it began.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::async_runtime::Select2;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -34,7 +35,7 @@ type Round = Result<u64, RoundError>;
 pub(super) enum RoundError {
     /// Another node is the leader, or there is none.
     NotLeader,
-    /// There is no quorum, or the leader is unreachable.
+    /// There is no quorum, the leader is unreachable, or the caller stopped waiting.
     Failed(RetryReason),
     Stopped(String),
 }
@@ -126,7 +127,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     }
 
     async fn read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, ReadError> {
-        let mut failure = RetryReason::NoLeader;
+        // Until a round fails, nothing is wrong with a known leader.
+        let mut failure = if self.leadership().leader().is_some() { RetryReason::NotInTime } else { RetryReason::NoLeader };
         while TypeConfig::<RT>::now() < deadline {
             let leader = self.leadership().leader();
             let round = match leader {
@@ -140,6 +142,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
                 Ok(index) => return Ok(index),
                 Err(RoundError::Stopped(reason)) => return Err(ReadError::Stopped(reason)),
                 Err(RoundError::NotLeader) => failure = RetryReason::NoLeader,
+                Err(RoundError::Failed(RetryReason::NotInTime)) => {}
                 Err(RoundError::Failed(reason)) => failure = reason,
             }
             let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
@@ -177,10 +180,12 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         if is_first {
             drop(TypeConfig::<RT>::spawn(run(self.clone())));
         }
+        // A shorter wait than an election timeout says nothing about the leader.
+        let is_short = deadline < TypeConfig::<RT>::now() + Duration::from_millis(self.raft.config().election_timeout_min);
         match TypeConfig::<RT>::timeout_at(deadline, answered).await {
             Ok(Ok(round)) => round,
             Ok(Err(_)) => Err(RoundError::Stopped("consensus has stopped".into())),
-            Err(_) => Err(RoundError::Failed(RetryReason::LeaderUnreachable)),
+            Err(_) => Err(RoundError::Failed(if is_short { RetryReason::NotInTime } else { RetryReason::LeaderUnreachable })),
         }
     }
 
@@ -217,7 +222,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         let (leader, term) = leadership.current().ok_or(RoundError::NotLeader)?;
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.get(leader, &member);
-        let heartbeat = std::time::Duration::from_millis(self.raft.config().heartbeat_interval);
+        let heartbeat = Duration::from_millis(self.raft.config().heartbeat_interval);
         let asked = link.read_index(ReadIndexRequest {}, limits::scaled_timeout(limits::READ_INDEX_TIMEOUT, heartbeat));
         // A paused leader does not respond, so the election that replaces it ends the wait.
         let response = match TypeConfig::<RT>::select2(asked, leadership.wait_until_lost(leader, term)).await {

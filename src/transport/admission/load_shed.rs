@@ -159,6 +159,10 @@ where
     {
         let path = request.uri().path();
         let kind = kind_of(path);
+        if let Err(failure) = deadline::check(request.headers()) {
+            self.shared.calls.find(path).inspect(|calls| calls.start().end(failure.reason.code()));
+            return self.deny(failure, request);
+        }
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
             return self.reject(self.shared.reject_disk_low(path), request.into_body());
         }

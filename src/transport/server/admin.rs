@@ -35,6 +35,7 @@ use crate::transport::drill_ledger::PerDrill;
 use crate::transport::errors::of_library;
 use crate::transport::rest::{self, Rest};
 use crate::transport::security::{Guarded, Remote};
+use crate::transport::wire::deadline;
 
 /// Serves the admin port: administration, members, keys, payments, support, backups, the console,
 /// health and reflection.
@@ -121,6 +122,9 @@ impl Service<Request<Body>> for AdminPort {
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         if rest::is_grpc(&request) {
+            if let Err(failure) = deadline::check(request.headers()) {
+                return std::future::ready(Ok(failure.status().into_http())).boxed();
+            }
             return self.grpc.call(request).map_ok(of_library::explain).boxed();
         }
         let remote = request.extensions_mut().remove::<Remote>().unwrap_or_default();

@@ -11,6 +11,7 @@ use hyper::HeaderMap;
 use tonic::metadata::MetadataMap;
 
 use crate::limits;
+use crate::transport::errors::{Failure, Reason};
 
 const HEADER: &str = "grpc-timeout";
 
@@ -26,6 +27,17 @@ pub fn budget(metadata: &MetadataMap) -> Duration {
 #[must_use]
 pub fn requested(metadata: &MetadataMap) -> Option<Duration> {
     requested_in(metadata.as_ref())
+}
+
+/// Checks that a call has any time left when it arrives.
+///
+/// # Errors
+/// `NOT_IN_TIME`.
+pub(crate) fn check(headers: &HeaderMap) -> Result<(), Failure> {
+    if requested_in(headers) == Some(Duration::ZERO) {
+        return Err(Failure::new(Reason::NotInTime, "the deadline had passed when the call arrived: allow more time"));
+    }
+    Ok(())
 }
 
 /// Returns how long to wait for the request body. The call's own time starts once it has been read.

@@ -115,3 +115,42 @@ async fn node_ends_a_stream_at_its_deadline() {
     assert_eq!((status.code(), effect(&status).as_str()), (Code::DeadlineExceeded, "retry"));
     node.stop().await;
 }
+
+#[tokio::test]
+async fn call_without_time_exceeds_its_deadline_and_blames_no_leader() {
+    let mut node = start_with_series().await;
+    let before = last_index(&mut node).await;
+    let stock = |consistency: v1::ReadConsistency| v1::GetStockRequest { consistency: consistency.into() }.encode_to_vec();
+    let (client, admin) = (&node.client_address, &node.admin_address);
+    let reads = [
+        (client, "stampede.v1.IssuanceService/GetStock", stock(v1::ReadConsistency::Linearizable)),
+        (client, "stampede.v1.IssuanceService/GetStock", stock(v1::ReadConsistency::Stale)),
+    ];
+    let others = [
+        (client, "stampede.v1.IssuanceService/PlaceOrder", order(1).encode_to_vec()),
+        (client, "stampede.v1.IssuanceService/SubmitBatch", batch(order(2)).encode_to_vec()),
+        (client, "stampede.v1.IssuanceService/SubmitStream", batch(order(3)).encode_to_vec()),
+        (admin, "stampede.admin.v1.AdminService/ListSeries", Vec::new()),
+        (admin, "stampede.admin.v1.AdminService/GetStatus", Vec::new()),
+    ];
+    let failure = async |timeout, (address, method, message): &(&String, &str, Vec<u8>)| {
+        let headers = [("content-type", "application/grpc"), ("grpc-timeout", timeout)];
+        let reply = send_in(true, address, &format!("POST /{method}"), &headers, framed(false, message)).await;
+        Status::from_header_map(&reply.headers).map(|status| (status.code(), info(&status).reason, effect(&status)))
+    };
+    let not_in_time = (Code::DeadlineExceeded, "NOT_IN_TIME".to_owned(), "retry".to_owned());
+    for call in reads.iter().chain(&others) {
+        for timeout in ["0S", "0n"] {
+            assert_eq!(failure(timeout, call).await.as_ref(), Some(&not_in_time), "{} within {timeout}", call.1);
+        }
+    }
+    // With hardly any time a read may succeed, or run out of time at any step.
+    for call in &reads {
+        for timeout in ["1n", "1u", "30u", "100u", "300u", "1m"] {
+            let failure = failure(timeout, call).await;
+            assert!(failure.as_ref().is_none_or(|failure| *failure == not_in_time), "within {timeout}: {failure:?}");
+        }
+    }
+    assert_eq!(last_index(&mut node).await, before);
+    node.stop().await;
+}
