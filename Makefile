@@ -27,9 +27,11 @@ ROCKSDB_DIR := $(CACHE)/rocksdb-$(ROCKSDB_VERSION)
 ROCKSDB_COMPILED := $(ROCKSDB_DIR)/librocksdb.a
 # Holds the folder of the library that all other builds link: prebuilt if possible, else compiled.
 ROCKSDB_CHOICE := $(ROCKSDB_DIR)/lib-dir
-CARGO := ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))" cargo
-CARGO_DRILL := $(WITH_REVISION) $(CARGO)
-CARGO_RELEASE := $(WITH_REVISION) ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1 cargo
+WITH_ROCKSDB := ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))"
+WITH_STATIC_ROCKSDB := ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1
+CARGO := STAMPEDE_REVISION=unknown $(WITH_ROCKSDB) cargo
+CARGO_DRILL := $(WITH_REVISION) $(WITH_ROCKSDB) cargo
+CARGO_RELEASE := $(WITH_REVISION) $(WITH_STATIC_ROCKSDB) cargo
 # Every build but a release has the drill controls. All targets build the whole workspace with the
 # same features, so that none recompiles what another built.
 FEATURES := --features drill-controls
@@ -80,8 +82,11 @@ PYTHON_SOURCES += examples/purchase.py
 # The generated client of the example, for the type checker.
 PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
-# The latest release, from which `make upgrade-drill` upgrades.
-RELEASED_COMMIT := f9fcc7e
+# The commit of each release, and the release from which `make upgrade-drill` upgrades.
+RELEASE_0.1.0 := f9fcc7e
+RELEASE_0.2.0 := 14031837
+FROM ?= 0.2.0
+RELEASED_COMMIT := $(RELEASE_$(FROM))
 RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)/stampede
 
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
@@ -105,7 +110,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
-.PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
+.PHONY: record-release fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
 .PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium verify-pages docs msrv advisories
 
 help: ## Show this list
@@ -121,8 +126,8 @@ soak: build ## Run a 30-minute soak test: normal load, with a fault every 30 sec
 drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; under two hours on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-upgrade-drill: build $(RELEASED) ## Upgrade three nodes under load from the latest release, which it builds from the git history
-	@# The release does not record the folder of a shared RocksDB.
+upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0)
+	@# Release 0.1.0 does not record the folder of a shared RocksDB.
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200)
@@ -142,6 +147,18 @@ test: setup prometheus seaweedfs grpcurl curl chromium kubernetes drill-tools py
 	@rm -f $(SKIPPED)
 	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as ok:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
 	SKIPPED_TESTS_FILE=$(SKIPPED) PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
+
+# RocksDB stores the host name in its files, so the fixtures are written under another.
+RECORD_PATHS := tests/compatibility/record_rust_paths.py
+RUSTDOC_JSON := RUSTDOC=$(CURDIR)/.ci/rustdoc-json $(CARGO) doc --locked --workspace --lib --no-deps
+JSON_DOCS := $(CARGO_TARGET_DIR)/doc
+record-release: setup kubernetes ## Add this version's contracts and fixtures to the release guard
+	RECORD_RELEASE=$$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml) unshare --map-root-user --uts \
+	  sh -c 'hostname localhost && $(MAKE) test TEST="--test compatibility"'
+	$(RUSTDOC_JSON) && cp $(JSON_DOCS)/stampede.json $(JSON_DOCS)/plain.json
+	$(RUSTDOC_JSON) $(FEATURES)
+	$(RECORD_PATHS) $(JSON_DOCS)/plain.json $(JSON_DOCS)/stampede.json > tests/compatibility/released/rust_paths.rs
+	$(RECORD_PATHS) $(JSON_DOCS)/stampede_chaos.json > chaos/tests/compatibility/released/rust_paths.rs
 
 demo: build ## Run a local three-node cluster until Ctrl-C, and print commands to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -262,7 +279,8 @@ dist: docs release ## Pack both programs with the manual, completions, man pages
 INSTALLED := $(CARGO_TARGET_DIR)/installed
 install-check: setup release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill
 	PROGRAMS_TO_PACK=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
-	cd / && $(CARGO_RELEASE) install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
+	cd / && $(WITH_STATIC_ROCKSDB) cargo install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
+	$(INSTALLED)/bin/stampede --version | grep -F "$$(git rev-parse HEAD | cut -c 1-7)"
 	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
 
 setup: libclang $(ROCKSDB_CHOICE)
@@ -281,9 +299,11 @@ $(ROCKSDB_COMPILED): | libclang
 	rm -rf $(ROCKSDB_DIR)/build
 
 $(RELEASED): | libclang $(ROCKSDB_CHOICE)
+	@[ -n "$(RELEASED_COMMIT)" ] || { echo "There is no release $(FROM): CHANGELOG.md lists them." >&2; exit 1; }
+	@git cat-file -e $(RELEASED_COMMIT)^{commit} || { echo "This clone lacks release $(FROM): run git fetch --unshallow." >&2; exit 1; }
 	mkdir -p $(@D)/source
 	git archive $(RELEASED_COMMIT) | tar -x -C $(@D)/source
-	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(CARGO) build --locked --bin stampede
+	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(WITH_ROCKSDB) cargo build --locked --bin stampede
 	mv $(@D)/build/debug/stampede $@
 	rm -rf $(@D)/source $(@D)/build
 

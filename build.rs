@@ -1,9 +1,12 @@
-//! Compiles the protocol files in Rust (no protoc), keeps descriptor sets for gRPC reflection, and
-//! lets the programs find a prebuilt RocksDB at run time.
+//! Compiles the protocol files in Rust (no protoc), keeps descriptor sets for gRPC reflection,
+//! records the revision, and lets the programs find a prebuilt RocksDB at run time.
 
 use std::path::{Path, PathBuf};
 
 use prost::Message;
+
+#[path = ".cargo/revision.rs"]
+mod revision;
 
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
 const FILES: &[&str] = &[
@@ -39,6 +42,7 @@ fn add_rocksdb_rpath() {
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     add_rocksdb_rpath();
+    revision::export(Path::new("."));
     println!("cargo:rerun-if-changed=proto");
     let descriptors = protox::compile(FILES, ["proto"])?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);

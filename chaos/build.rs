@@ -1,6 +1,9 @@
 //! Generates the drill's own client from the published protocol files; nothing of the stampede
 //! library is linked.
 
+#[path = "../.cargo/revision.rs"]
+mod revision;
+
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.
 const FILES: [&str; 6] = [
@@ -13,6 +16,7 @@ const FILES: [&str; 6] = [
 ];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    revision::export(std::path::Path::new(".."));
     println!("cargo:rerun-if-changed=../proto");
     let descriptors = protox::compile(FILES, ["../proto"])?;
     // The drill and its simulated provider are only clients.

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::output::{self, Format};
 use crate::operations::build::{REVISION, features};
 
-pub(super) const LINE: &str = env!("CARGO_PKG_VERSION");
+pub(super) const LINE: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILD_REVISION"), ")");
 
 pub(super) fn print(format: Format) {
     output::print_record(

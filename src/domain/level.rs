@@ -10,13 +10,16 @@ use std::fmt;
 pub struct FeatureLevel(pub u32);
 
 impl FeatureLevel {
-    /// The first release, which knows no levels. Every log starts here.
+    /// Release 0.1.0, which knows no levels. Every log starts here.
     pub const BASE: Self = Self(0);
-    /// Holds the level itself in the log and the ledger. Has restores, callers, key rotation, fees,
-    /// payment aliases, reversals, corrections, drill ledgers and stamping from an account.
+    /// Release 0.2.0. Holds the level itself in the log and the ledger. Has restores, callers, key
+    /// rotation, fees, payment aliases, reversals, corrections, drill ledgers and stamping from an
+    /// account.
     pub const ONE: Self = Self(1);
+    /// Not yet released, so every new command, field and rule belongs here. It has none so far.
+    pub(crate) const TWO: Self = Self(2);
     /// The highest level that this program implements.
-    pub const LATEST: Self = Self::ONE;
+    pub const LATEST: Self = Self::TWO;
 
     /// Checks that this level, the one in force, has a feature of level `needed`.
     ///

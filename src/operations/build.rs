@@ -4,11 +4,8 @@
 
 use crate::planted;
 
-/// Source revision of this build. The packager sets it, because not every build has access to git.
-pub const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
-    Some(revision) if !revision.is_empty() => revision,
-    _ => "unknown",
-};
+/// Source revision of this build, or `unknown`. `.cargo/revision.rs` finds it.
+pub const REVISION: &str = env!("BUILD_REVISION");
 
 /// Lists the features that make this binary behave differently from a release. Empty in a release.
 pub fn features() -> Vec<String> {

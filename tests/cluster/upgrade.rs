@@ -1,4 +1,4 @@
-//! Rolling upgrades. A process whose feature level is capped at 0 stands in for the older program.
+//! Rolling upgrades. A process whose feature level is capped at 1 stands in for the older program.
 
 use std::ffi::OsStr;
 use std::process::Output;
@@ -11,7 +11,7 @@ use crate::harness::{Cluster, until};
 const CAP: &str = "STAMPEDE_LEVEL_CAP";
 
 fn start_old(cluster: &mut Cluster, node: u64) {
-    cluster.start_in(node, &[(CAP, OsStr::new("0"))]);
+    cluster.start_in(node, &[(CAP, OsStr::new("1"))]);
 }
 
 /// Forms a cluster of three in which the nodes in `old` run the older program.
@@ -59,14 +59,14 @@ fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
     let stderr = String::from_utf8_lossy(&stderr);
     assert!(status.code() == Some(5) && stderr.contains(cause) && stderr.contains("LEVEL_UNSUPPORTED"), "{status}: {stderr}");
     for node in 1..=3 {
-        assert_eq!(format_of(cluster, node), 4, "a refusal changes nothing on node {node}");
+        assert_eq!(format_of(cluster, node), 5, "a refusal changes nothing on node {node}");
     }
 }
 
 fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
     start_old(cluster, node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(cluster.log(node).contains("has format 5, but this program supports only formats 3 to 4"));
+    assert!(cluster.log(node).contains("has format 6, but this program supports only formats 3 to 5"));
 }
 
 #[test]
@@ -79,27 +79,27 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     restart(&mut cluster, 2, start_old);
     sell(&cluster);
     until("the mixed cluster agrees", || cluster.same_digest());
-    assert_eq!(column(&cluster, "supported_level"), [1, 0, 1]);
+    assert_eq!(column(&cluster, "supported_level"), [2, 1, 2]);
     assert_eq!(status(&cluster)["can_finalize"], false);
-    assert_finalize_refused(&cluster, "the program on node 2 does not support feature level 1");
+    assert_finalize_refused(&cluster, "the program on node 2 does not support feature level 2");
     cluster.kill(2);
     assert_finalize_refused(&cluster, "no response from node 2");
     cluster.start(2);
     until("it can be finalized", || status(&cluster)["can_finalize"] == true);
     let gauges = |node| ["stampede_feature_level", "stampede_feature_level_supported"].map(|name| cluster.metric(node, name));
-    assert_eq!(gauges(1), [Some(0), Some(1)]);
+    assert_eq!(gauges(1), [Some(1), Some(2)]);
 
-    assert_eq!(finalize(&cluster), json!({"previous_level": 0, "level": 1}));
-    assert_eq!(finalize(&cluster), json!({"previous_level": 1, "level": 1}));
-    assert_eq!(column(&cluster, "data_level"), [1, 1, 1]);
+    assert_eq!(finalize(&cluster), json!({"previous_level": 1, "level": 2}));
+    assert_eq!(finalize(&cluster), json!({"previous_level": 2, "level": 2}));
+    assert_eq!(column(&cluster, "data_level"), [2, 2, 2]);
     sell(&cluster);
-    until("all are at level 1", || cluster.nodes().into_iter().all(|node| gauges(node) == [Some(1); 2]));
+    until("all are at level 2", || cluster.nodes().into_iter().all(|node| gauges(node) == [Some(2); 2]));
     cluster.json(None, &["check", "hash"]);
     let export = cluster.data_dir(1).with_file_name("audit.jsonl");
     let export = export.to_str().unwrap();
     cluster.json(None, &["audit", "export", export]);
     cluster.json(None, &["audit", "verify", export]);
-    assert_eq!(std::fs::read_to_string(export).unwrap().matches("RAISE_LEVEL").count(), 1);
+    assert_eq!(std::fs::read_to_string(export).unwrap().matches("RAISE_LEVEL").count(), 2, "by `init` and by `finalize`");
     cluster.kill(2);
     assert_old_program_refuses(&mut cluster, 2);
 }
@@ -107,39 +107,39 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
 #[test]
 fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback() {
     let mut cluster = cluster_with_old(&[3], &[]);
-    assert_eq!(status(&cluster)["level"], 0, "a new cluster starts at the level of its oldest member");
+    assert_eq!(status(&cluster)["level"], 1, "a new cluster starts at the level of its oldest member");
     restart(&mut cluster, 3, Cluster::start);
     let (token, learner) = (cluster.token(), cluster.add());
-    cluster.start_in(learner, &[(CAP, OsStr::new("0")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+    cluster.start_in(learner, &[(CAP, OsStr::new("1")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
     cluster.until_caught_up(learner);
     assert_finalize_refused(&cluster, "the program on node 4 does not support");
 
     restart(&mut cluster, learner, Cluster::start);
     until("it has applied everything", || cluster.same_digest());
     cluster.arm_crash_point(learner, "log.append.before_write");
-    assert_eq!(finalize(&cluster)["level"], 1);
+    assert_eq!(finalize(&cluster)["level"], 2);
     assert!(!cluster.wait(learner).success());
     assert_old_program_refuses(&mut cluster, learner);
     cluster.start(learner);
-    until("it has caught up", || cluster.metric(learner, "stampede_feature_level") == Some(1) && cluster.same_digest());
+    until("it has caught up", || cluster.metric(learner, "stampede_feature_level") == Some(2) && cluster.same_digest());
 }
 
 #[test]
 fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let mut cluster = cluster_with_old(&[], &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
-    assert_eq!(status(&cluster)["level"], 1);
+    assert_eq!(status(&cluster)["level"], 2);
     let (token, by_log) = (cluster.token(), cluster.add());
-    cluster.start_in(by_log, &[(CAP, OsStr::new("0")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+    cluster.start_in(by_log, &[(CAP, OsStr::new("1")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
     assert_eq!(cluster.wait(by_log).code(), Some(5));
     let log = cluster.log(by_log);
-    assert!(log.contains("supports only feature level 0, but the cluster is at level 1"), "{log}");
+    assert!(log.contains("supports only feature level 1, but the cluster is at level 2"), "{log}");
     assert!(log.contains("LEVEL_UNSUPPORTED"), "{log}");
     assert_eq!(cluster.members().len(), 3);
 
     // The token is still unused.
     cluster.start_joining(by_log, &token);
-    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(1));
-    assert_eq!(format_of(&cluster, by_log), 5);
+    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(2));
+    assert_eq!(format_of(&cluster, by_log), 6);
 
     until("the leader has purged its log", || {
         (0..10).for_each(|_| sell(&cluster));
@@ -147,6 +147,6 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     });
     let (token, by_snapshot) = (cluster.token(), cluster.add());
     cluster.start_joining(by_snapshot, &token);
-    until("it has the snapshot", || cluster.metric(by_snapshot, "stampede_feature_level") == Some(1));
-    assert_eq!(format_of(&cluster, by_snapshot), 5);
+    until("it has the snapshot", || cluster.metric(by_snapshot, "stampede_feature_level") == Some(2));
+    assert_eq!(format_of(&cluster, by_snapshot), 6);
 }

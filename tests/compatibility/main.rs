@@ -32,6 +32,9 @@ mod log_events;
 #[cfg(feature = "drill-controls")]
 mod metrics;
 #[cfg(feature = "drill-controls")]
+#[path = "../support/skip.rs"]
+mod skip;
+#[cfg(feature = "drill-controls")]
 mod stored;
 #[cfg(feature = "drill-controls")]
 mod workload;

@@ -10,4 +10,5 @@ mod generated;
 mod help;
 mod monitoring;
 mod release;
+mod revision;
 mod skips;

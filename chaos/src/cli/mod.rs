@@ -23,7 +23,7 @@ use stampede_chaos::scenario::Span;
 #[derive(Parser)]
 #[command(
     name = "stampede-chaos",
-    version,
+    version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILD_REVISION"), ")"),
     about = "Inject faults into a stampede cluster under load, and check its invariants"
 )]
 #[command(after_help = help::with_exit_codes(help::EXAMPLES))]

@@ -36,11 +36,6 @@ use crate::traffic::operator;
 use crate::traffic::prefill::Prefill;
 use crate::traffic::{Gauges, Workload};
 
-/// Source revision of this tool, set at build time.
-const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
-    Some(revision) => revision,
-    None => "unknown",
-};
 /// Polling interval for nodes that exited unexpectedly. They are restarted, as by a supervisor.
 const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
 /// Restarts of one node after unexpected exits.
@@ -159,7 +154,7 @@ fn describe_exit(unexpected: &UnexpectedExit) -> String {
 /// The initial contents of `run.json`.
 fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: String, planned: &Plan) -> RunFacts {
     let scenario = &options.scenario;
-    let tool_version = format!("version {} revision {REVISION}", env!("CARGO_PKG_VERSION"));
+    let tool_version = format!("version {} revision {}", env!("CARGO_PKG_VERSION"), env!("BUILD_REVISION"));
     RunFacts {
         schema: RUN_SCHEMA,
         scenario: scenario.name.clone(),

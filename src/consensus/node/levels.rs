@@ -95,8 +95,8 @@ where
     /// # Errors
     /// The last obstacle, if it outlasted `within` or another node became the leader.
     pub async fn raise_initial_level(&self, within: Duration) -> Result<(), MemberError> {
-        if self.level() >= self.inner.ledger.supported_level() {
-            // A restore has raised it, or there is no higher one.
+        if self.level() > FeatureLevel::BASE || self.inner.ledger.supported_level() == FeatureLevel::BASE {
+            // A restored cluster keeps the level of its history until an operator finalizes.
             return Ok(());
         }
         let deadline = TypeConfig::<RT>::now() + within;

@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::fs;
 
 use serde_json::{Value, json};
+use stampede::domain::FeatureLevel;
 use stampede::transport::peers::token;
 
 use super::fixture::{self, Answers, Fixture};
@@ -127,7 +128,8 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
         let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
         assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
     }
-    client.run("upgrade finalize");
+    let levels = json!({"previous_level": u32::from(fixture.has_level_one()), "level": FeatureLevel::LATEST.0});
+    assert_same_values("upgrade finalize", &levels, &client.run("upgrade finalize"));
     assert_same_values(
         "a released stamping",
         &json!({"order_id": oldest, "number": 1000, "replayed": true}),
