@@ -157,12 +157,18 @@ fn wrap_usage(usage: &str) -> String {
             _ => arguments.push(word.to_owned()),
         }
     }
+    // Alternatives that need more than a line are broken after a bar.
+    let parts = arguments.iter().flat_map(|argument| {
+        let is_too_wide = INDENT.len() + argument.len() > USAGE_COLUMNS;
+        argument.split_inclusive(move |c: char| is_too_wide && c == '|')
+    });
     let mut lines: Vec<String> = Vec::new();
-    for argument in arguments {
+    for argument in parts {
         match lines.last_mut() {
+            Some(line) if line.ends_with('|') => lines.push(format!("{INDENT} {argument}")),
             Some(line) if line.len() + 1 + argument.len() <= USAGE_COLUMNS => *line = format!("{line} {argument}"),
             Some(_) => lines.push(format!("{INDENT}{argument}")),
-            None => lines.push(argument),
+            None => lines.push(argument.to_owned()),
         }
     }
     lines.join("\n").trim_start_matches(HEADING).to_owned()

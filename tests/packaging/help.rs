@@ -33,7 +33,7 @@ fn no_line_is_wider_than_the_terminal() {
 
 #[test]
 fn first_page_has_groups_and_points_to_the_demo() {
-    let without_command = stampede(&[]);
+    let without_command = Command::new(env!("CARGO_BIN_EXE_stampede")).env_clear().output().unwrap();
     assert_eq!(without_command.status.code(), Some(2));
     for page in [help("", "-h"), help("", "--help"), help("", "help"), said(&without_command)] {
         for part in ["\nGetting started:\n  demo ", "\nFinance:\n  payment ", "`stampede demo`", "--server"] {
