@@ -198,7 +198,7 @@ impl Diagnostics for FakeDiagnostics {
 }
 
 /// Larger than one message.
-pub(crate) const LARGE_FILE_BYTES: usize = 3 * stampede::limits::DEBUG_CHUNK_BYTES / 2;
+pub(crate) const LARGE_FILE_BYTES: usize = 3 * limits::DEBUG_CHUNK_BYTES / 2;
 
 /// Starts a leader that has the series `AAA` with a hundred stamps.
 pub(crate) async fn start_with_series() -> TestNode {
