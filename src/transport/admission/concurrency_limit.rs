@@ -14,21 +14,7 @@ use std::time::{Duration, Instant};
 use crate::consensus::admission::PriorityClass;
 use crate::limits;
 use crate::transport::admission::adaptive_limit::AdaptiveLimit;
-
-/// Group of calls that share a limit, roughly from last shed to first shed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CallKind {
-    Confirmation,
-    Stamping,
-    Read,
-    NewOrder,
-    Batch,
-    Stream,
-    /// A payment gateway's webhook notification. It has the priority of a confirmation.
-    Webhook,
-    /// A check of a stamp that needs no credentials. It is shed first.
-    Public,
-}
+use crate::transport::methods::CallKind;
 
 pub(crate) const KINDS: usize = 8;
 

@@ -34,12 +34,12 @@ use crate::consensus::admission::PriorityClass;
 use crate::consensus::{RetryReason, SubmitError};
 use crate::limits;
 use crate::transport::admission::body_limit::{LimitedBody, discard_received};
-use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter, KINDS, Permit};
+use crate::transport::admission::concurrency_limit::{ConcurrencyLimiter, KINDS, Permit};
 use crate::transport::admission::decoder::Decoder;
 use crate::transport::connection::http2::{CallResponse, headers_only_response};
 use crate::transport::errors::{Failure, Reason, of_library};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::methods;
+use crate::transport::methods::{self, CallKind};
 use crate::transport::metrics::CallMetrics;
 use crate::transport::wire::deadline;
 

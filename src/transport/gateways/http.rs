@@ -55,12 +55,12 @@ use crate::domain::serial_code::SerialKey;
 use crate::domain::{self, Caller, Command, Credential, DrillId, FeatureLevel, Role, Rupiah};
 use crate::limits;
 use crate::planted::Bug;
-use crate::transport::admission::concurrency_limit::CallKind;
 use crate::transport::connection::listener::Listener;
 use crate::transport::drill_ledger;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
+use crate::transport::methods::CallKind;
 use crate::transport::wire;
 
 #[doc(hidden)]

@@ -17,9 +17,10 @@ use crate::domain::{Command, DrillId, KeyCheck, LedgerView, Outcome, SerialRange
 use crate::limits;
 use crate::proto::v1;
 use crate::storage::StorageError;
-use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter};
+use crate::transport::admission::concurrency_limit::ConcurrencyLimiter;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
+use crate::transport::methods::CallKind;
 use crate::transport::security::Rights;
 use crate::transport::wire;
 use key_check::Keys;

@@ -1,8 +1,8 @@
 //! Declarations of the gRPC methods, and their look-up by request path.
 //!
-//! The access check, load shedding, the call metrics and the REST router all read the one [`table`].
-//! Its tests compare it with the proto files, and derive from it the write methods in the recording
-//! rules and the role table of the manual.
+//! The access check, load shedding, the call metrics and the REST router all read the one
+//! [`table`]. Its tests compare it with the proto files, and derive from it the write methods in
+//! the recording rules and the role table of the manual.
 
 mod table;
 #[cfg(test)]
@@ -12,7 +12,6 @@ pub(crate) use table::SERVICES;
 pub use table::{CallMetrics, TABLE};
 
 use crate::domain::Role;
-use crate::transport::admission::concurrency_limit::CallKind;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {
@@ -47,6 +46,21 @@ pub(crate) struct Method {
     pub(crate) route: Option<Route>,
     /// A node serves it although it is too far behind to know of every revocation.
     pub(crate) is_served_while_behind: bool,
+}
+
+/// Group of calls that share a limit, roughly from last shed to first shed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CallKind {
+    Confirmation,
+    Stamping,
+    Read,
+    NewOrder,
+    Batch,
+    Stream,
+    /// A payment gateway's webhook notification. It has the priority of a confirmation.
+    Webhook,
+    /// A check of a stamp that needs no credentials. It is shed first.
+    Public,
 }
 
 /// The sides of a call that send a stream of messages.

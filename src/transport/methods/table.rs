@@ -1,4 +1,4 @@
-//! The table of gRPC methods. Each row gives a method's roles, priority, REST route and metric labels.
+//! The table of gRPC methods, with the roles, priority, REST route and metric labels of each.
 //!
 //! A row begins with the method's field in [`CallMetrics`]. Released fields are `pub`, and new ones
 //! `pub(crate)`. A method without a row is denied to everyone.
