@@ -102,7 +102,8 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
         let waits = args.wait && !verdict.as_ref().is_err_and(|failure| failure.code == Code::Denied);
-        if is_good || !waits || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
+        // A last poll without time would report every node as silent.
+        if is_good || !waits || Instant::now() + 2 * HEALTH_POLL_INTERVAL >= deadline {
             output::print_record(global.output, verdict_record(&look, &verdict));
             look.print_problems();
             return match verdict {

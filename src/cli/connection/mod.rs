@@ -256,10 +256,10 @@ fn reason_of(status: &Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-/// Whether the call timed out without a server's reason: tonic's "Timeout expired", or our own "no
-/// response in time".
+/// Whether the call timed out for no other reason: tonic's "Timeout expired", our own "no response
+/// in time", or a last attempt that had too little time left.
 fn is_bare_timeout(status: &Status) -> bool {
-    matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && reason_of(status).is_empty()
+    matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && ["", "NOT_IN_TIME"].contains(&reason_of(status).as_str())
 }
 
 fn message_of(status: &Status) -> &str {
@@ -403,7 +403,10 @@ mod tests {
 
     #[test]
     fn timeout_does_not_hide_the_servers_reason() {
-        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time")] {
+        use crate::transport::errors;
+
+        let too_late = errors::Failure::new(errors::Reason::NotInTime, "the deadline passed").status();
+        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time"), too_late] {
             let mut attempts = Attempts::default();
             attempts.record("a:1", &with_effect("retry"));
             attempts.record("b:1", &silence);
