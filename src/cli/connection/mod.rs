@@ -259,7 +259,8 @@ fn reason_of(status: &Status) -> String {
 /// Whether the call timed out for no other reason: tonic's "Timeout expired", our own "no response
 /// in time", or a last attempt that had too little time left.
 fn is_bare_timeout(status: &Status) -> bool {
-    matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && ["", "NOT_IN_TIME"].contains(&reason_of(status).as_str())
+    matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded)
+        && ["", "NOT_IN_TIME"].contains(&reason_of(status).as_str())
 }
 
 fn message_of(status: &Status) -> &str {

@@ -20,6 +20,7 @@ use crate::consensus::members::{MemberError, Quorum, with_addresses};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{LogId, Member, TypeConfig};
 use crate::domain::FeatureLevel;
+use crate::input::endpoint;
 use crate::proto::storage::MemberNode;
 use crate::storage::{LedgerStore, LogStore};
 
@@ -44,8 +45,11 @@ where
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn set_address(&self, to: MemberNode, within: Duration) -> Result<(MemberNode, bool), MemberError> {
+    pub async fn set_address(&self, mut to: MemberNode, within: Duration) -> Result<(MemberNode, bool), MemberError> {
         let (deadline, node_id) = (TypeConfig::<RT>::now() + within, to.node_id);
+        if self.runs_at(node_id, &to.peer_address).await {
+            to.peer_address.clear();
+        }
         let plan = self.plan_addresses(&[to], deadline).await?;
         // A node of level 0 that lags behind the change would ban the moved node. The plan has
         // applied all earlier entries, so this level is current.
@@ -70,6 +74,14 @@ where
     pub async fn record_addresses(&self, nodes: &[MemberNode], within: Duration) -> Result<(), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
+    }
+
+    /// Whether the member is running, and `address` is another spelling of its peer address. It
+    /// keeps the spelling of its configuration, without which it would not start again.
+    async fn runs_at(&self, node_id: u64, address: &str) -> bool {
+        let is_respelt = |member: Member| member.peer_address != address && endpoint::is_same(&member.peer_address, address);
+        self.leadership().member(node_id).is_some_and(is_respelt)
+            && self.survey_levels().await.members.iter().any(|asked| asked.node_id == node_id && asked.levels.is_some())
     }
 
     /// Checks that the other voters are a quorum, and that the member has stopped. It asks them

@@ -46,11 +46,14 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     if args.confirmation.dry_run {
         return print_dry_run(global, &servers, args, &members, found).await;
     }
-    // What is done needs no confirmation, but a wrong one is still refused below.
-    if let Some(new) = found.filter(|_| args.confirmation.confirm.is_none() && !is_member(&members, args.old))
+    // What is done needs no confirmation, but a wrong one is still refused below. Ids only rise, so
+    // an older member is more likely a mistake than the replacement.
+    if let Some(new) = found.filter(|new| new.node_id > args.old && !is_member(&members, args.old))
+        && args.confirmation.confirm.is_none()
         && let Some(done) = swap(&servers, args.old, new.node_id, true).await?.filter(|plan| plan.was_done)
     {
         output::print_record(global.output, plan::record(new.node_id, Some(&done), false));
+        note_unchanged(&members, args.old, new.node_id);
         return Ok(());
     }
     note!(
@@ -69,8 +72,17 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     note!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
     let made = swap(&servers, args.old, new, false).await?;
     output::print_record(global.output, plan::record(new, made.as_ref(), false));
-    note!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
+    if is_member(&members, args.old) {
+        note!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
+    } else if made.is_some_and(|made| made.was_done) {
+        note_unchanged(&members, args.old, new);
+    }
     Ok(())
+}
+
+fn note_unchanged(members: &ListMembersResponse, old: u64, new: u64) {
+    let quorum = plan::describe_quorum(members.quorum.as_ref());
+    note!("nothing was changed: node {old} is already removed, and node {new} already votes; {quorum}");
 }
 
 fn describe_target(with: &NodeOrAddress) -> String {
