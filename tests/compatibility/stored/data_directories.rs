@@ -128,7 +128,7 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
         let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
         assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
     }
-    let levels = json!({"previous_level": u32::from(fixture.has_level_one()), "level": FeatureLevel::LATEST.0});
+    let levels = json!({"previous_level": fixture.level(), "level": FeatureLevel::LATEST.0});
     assert_same_values("upgrade finalize", &levels, &client.run("upgrade finalize"));
     assert_same_values(
         "a released stamping",

@@ -57,12 +57,18 @@ pub(crate) struct Answers {
     /// Output of `backup verify`, by the id of the backup.
     #[serde(default)]
     pub(crate) verified_backups: BTreeMap<String, Value>,
+    /// The feature level, from release 0.3.0 on.
+    level: Option<u64>,
 }
 
 impl Fixture {
     /// Whether the release had feature level 1, TLS and backups.
     pub(crate) fn has_level_one(&self) -> bool {
         !self.answers.backups.is_empty()
+    }
+
+    pub(crate) fn level(&self) -> u64 {
+        self.answers.level.unwrap_or(self.has_level_one().into())
     }
 
     /// Returns a new cluster that has the fixture's keys, certificates and context, and no data.
@@ -177,7 +183,8 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     let backups = list();
     let ids = backups.iter().map(|backup| backup["id"].as_str().unwrap().to_owned());
     let verified_backups = ids.map(|id| (id.clone(), client.run(&format!("backup verify {target} {id}")))).collect();
-    Answers { members, by_command, series, unpaid_order, audit, backups, verified_backups }
+    let level = client.run("upgrade status")["level"].as_u64();
+    Answers { members, by_command, series, unpaid_order, audit, backups, verified_backups, level }
 }
 
 fn without(key: &str, mut answer: Value) -> Value {
