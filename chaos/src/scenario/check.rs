@@ -191,7 +191,10 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
     let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
-    ensure!(!(has_tls && changes_programs), "cluster.tls cannot be combined with an upgrade: feature level 0 has no roles");
+    ensure!(
+        !(has_tls && changes_programs),
+        "cluster.tls cannot be combined with an upgrade, which may start from release 0.1.0"
+    );
     Ok(())
 }
 
@@ -199,7 +202,7 @@ fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
     let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
         !(scenario.traffic.uses_rest() && changes_programs),
-        "traffic.shares.through_rest cannot be combined with an upgrade: release 0.1.0 has no REST"
+        "traffic.shares.through_rest cannot be combined with an upgrade, which may start from release 0.1.0"
     );
     Ok(())
 }
@@ -217,7 +220,7 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     }
     let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
     let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
-    ensure!(!changes_programs, "traffic.{key} cannot be combined with an upgrade, which starts at feature level 0");
+    ensure!(!changes_programs, "traffic.{key} cannot be combined with an upgrade, which may start from release 0.1.0");
     ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
 }
