@@ -129,11 +129,14 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let mut cluster = cluster_with_old(&[], &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     assert_eq!(status(&cluster)["level"], 2);
     let (token, by_log) = (cluster.token(), cluster.add());
-    cluster.start_in(by_log, &[(CAP, OsStr::new("1")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
-    assert_eq!(cluster.wait(by_log).code(), Some(5));
-    let log = cluster.log(by_log);
-    assert!(log.contains("supports only feature level 1, but the cluster is at level 2"), "{log}");
-    assert!(log.contains("LEVEL_UNSUPPORTED"), "{log}");
+    for level in ["0", "1"] {
+        cluster.start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+        assert_eq!(cluster.wait(by_log).code(), Some(5));
+        let log = cluster.log(by_log);
+        assert!(log.contains(&format!("supports only feature level {level}, but the cluster is at level 2")), "{log}");
+    }
+    // A program of level 0 does not know this reason, so it gets the name in the message.
+    assert!(cluster.log(by_log).contains("LEVEL_UNSUPPORTED"), "{}", cluster.log(by_log));
     assert_eq!(cluster.members().len(), 3);
 
     // The token is still unused.

@@ -8,12 +8,9 @@ use crate::support::said;
 /// so that no dependency has to be built.
 fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
-    let root: Vec<&str> = include_str!("../../src/lib.rs")
-        .lines()
-        .filter(|line| !line.starts_with("pub mod ") && *line != "mod aliases;")
-        .collect();
+    let (root, _modules) = include_str!("../../src/lib.rs").split_once("\nmod aliases;").unwrap();
     let path = folder.path().join("lib.rs");
-    std::fs::write(&path, root.join("\n")).unwrap();
+    std::fs::write(&path, root).unwrap();
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     rustc.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "--out-dir"]).args([folder.path(), &path]);
     rustc.arg(format!("-Cdebug-assertions={debug_assertions}"));

@@ -8,7 +8,7 @@ const MANIFEST: &str = "[package]\nname = \"probe\"\nversion = \"1.0.0\"\neditio
 
 fn run(folder: &Path, program: &str, line: &str, revision: Option<&str>) -> String {
     let mut command = Command::new(program);
-    command.current_dir(folder).args(line.split_whitespace()).env("CARGO_HOME", folder.join("../cargo"));
+    command.current_dir(folder).args(line.split_whitespace()).env("CARGO_HOME", folder.with_file_name("cargo"));
     command.env_remove("CARGO_TARGET_DIR").env_remove("STAMPEDE_REVISION").envs(revision.map(|it| ("STAMPEDE_REVISION", it)));
     let output = command.output().unwrap();
     assert!(output.status.success(), "{program} {line}: {}", String::from_utf8_lossy(&output.stderr));
