@@ -42,7 +42,7 @@ fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (format_version, expected) in [
         (FORMAT_VERSION + 1, "has format 7, but this program supports only formats 3 to 6"),
-        (2, "has format 2, but this program supports only formats 3 to 5"),
+        (2, "has format 2, but this program supports only formats 3 to 6"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();

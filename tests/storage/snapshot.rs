@@ -274,7 +274,7 @@ async fn snapshot_in_unsupported_format_is_rejected() {
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
     let newer = SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
     let expected =
-        StorageError::Unusable("the snapshot has format 6, but this program supports only formats 3 to 5".to_owned());
+        StorageError::Unusable("the snapshot has format 7, but this program supports only formats 3 to 6".to_owned());
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);
     let manifest = dir.path().join("snapshots").join(snapshot.name()).join("stampede-manifest");
