@@ -36,6 +36,9 @@ pub const CALL_DEADLINE_MAX: Duration = Duration::from_secs(60);
 /// The response is sent this long before the caller's deadline, because a caller that has timed out
 /// learns nothing. At most an eighth of the deadline is reserved.
 pub const CALL_DEADLINE_RESERVE: Duration = Duration::from_millis(10);
+/// A read that times out after this long blames the disk, and a shorter one its deadline. A healthy
+/// disk responds in a few milliseconds.
+pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
 /// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
 /// the caller's deadline is sooner. It equals the default deadline.
 pub const CALL_BODY_TIMEOUT: Duration = CALL_DEADLINE_DEFAULT;

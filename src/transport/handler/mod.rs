@@ -249,7 +249,11 @@ impl<N: LedgerNode> Handler<N> {
         deadline: tokio::time::Instant,
         read: impl Future<Output = Result<Result<T, StorageError>, ReadPoolError>>,
     ) -> Result<T, Failure> {
-        let slow = |_| Failure::new(Reason::NotInTime, "the ledger was not read before the deadline");
+        let is_short = deadline < tokio::time::Instant::now() + limits::READ_SLOW_AFTER;
+        let slow = |_| match is_short {
+            true => Failure::new(Reason::NotInTime, "the deadline passed before the ledger was read"),
+            false => Failure::new(Reason::Overloaded, "the ledger was not read within the deadline: the disk may be slow"),
+        };
         let looked_up = tokio::time::timeout_at(deadline, read).await.map_err(slow)?;
         looked_up.map_err(|error| self.pool_failure(error))?.map_err(|error| self.stop_for(error))
     }
