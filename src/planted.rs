@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = Bug::ForgetUncachedPayments as u8;
+pub const LAST: u8 = DiskBug::RepairTogether as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +58,52 @@ impl Bug {
     pub fn is_active(self) -> bool {
         is(self as u8)
     }
+}
+
+/// A planted bug that removes one safeguard against disk faults. The numbers continue [`Bug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum DiskBug {
+    /// Starts on a log that ends before its mark, or has a bad tail.
+    IgnoreLostTail = 19,
+    /// Votes while it waits for its repair.
+    VoteWhileWaiting = 20,
+    /// Accepts entries and snapshots while it waits.
+    AcknowledgeWhileWaiting = 21,
+    /// Starts elections during its repair.
+    CampaignInRepair = 22,
+    /// Votes for a log that is shorter than its floor.
+    VoteBelowFloor = 23,
+    /// Derives a floor from a majority of the voters, not from all.
+    SurveyOnlyMajority = 24,
+    /// Grants a floor as the leader without committing an entry first.
+    GrantWithoutCommit = 25,
+    /// Ignores what its peers know of its entries and starts.
+    IgnoreMemberMarks = 26,
+    /// Ignores `repair.distrust_restarts`.
+    TrustRestarts = 27,
+    /// Follows a leader that contradicts its committed entries.
+    IgnoreFork = 28,
+    /// Checks no index of a ledger or a snapshot.
+    SkipIndexCheck = 29,
+    /// Grants a floor that is below entries that are known to have been synced.
+    IgnoreLostHistory = 30,
+    /// Discards a diverged ledger while another node is in repair.
+    RepairTogether = 31,
+}
+
+impl DiskBug {
+    #[inline]
+    pub(crate) fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// Whether a [`Bug`] is active. The safeguards against disk faults are then off, because they would
+/// stop or repair the node before a checker could see the damage.
+#[inline]
+pub(crate) fn disables_repair() -> bool {
+    chosen().is_some_and(|number| number < DiskBug::IgnoreLostTail as u8)
 }
 
 /// Returns whether this process has the bug with that number.

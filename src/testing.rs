@@ -1,4 +1,5 @@
 //! Private parts of the crate that its integration tests and benchmarks need. The compatibility
 //! promise does not cover this module.
 
+pub use crate::consensus::repair::report::{CurrentRepair, RepairReport};
 pub use crate::input::metrics_page::MetricsPage;

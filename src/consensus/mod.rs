@@ -20,6 +20,7 @@ mod planted;
 mod proposer;
 mod raft;
 mod read_index;
+pub(crate) mod repair;
 mod types;
 
 pub use api::*;

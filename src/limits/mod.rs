@@ -9,6 +9,7 @@ mod console;
 mod format;
 mod memory;
 mod operations;
+mod repair;
 mod storage;
 mod transport;
 
@@ -18,6 +19,7 @@ pub use console::*;
 pub use format::*;
 pub use memory::MemoryBudget;
 pub use operations::*;
+pub(crate) use repair::*;
 pub use storage::*;
 pub use transport::*;
 

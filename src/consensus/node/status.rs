@@ -88,6 +88,10 @@ where
         }
     }
 
+    pub(crate) fn repair_report(&self) -> crate::consensus::repair::report::RepairReport {
+        crate::consensus::repair::report::RepairReport::default()
+    }
+
     /// Yields when the role, the vote, the leader or the membership changes, and ends when
     /// consensus stops. Unlike [`Self::status_changes`], it stays quiet under load.
     pub(crate) fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {

@@ -223,6 +223,25 @@ sections! {
         snapshot_max_rate: Size = bytes(limits::SNAPSHOT_RATE_DEFAULT, limits::SNAPSHOT_RATE_MIN, TIB);
     }
 
+    /// Repair of a node whose disk has lost or damaged data. See docs/operate/disks.md.
+    repair: Repair {
+        /// From feature level 2, such a node keeps the damaged files, gets the data back from the
+        /// others and rejoins under its own id. With `false` it exits with 21 or 22.
+        /// If wrong: with `false`, a power cut can leave nodes down until an operator comes.
+        automatic: bool = Kind::Flag { default: true };
+        /// Most automatic repairs in 24 hours. A node that needs more exits, because its disk keeps
+        /// failing. Torn writes, which any power cut can leave, do not count.
+        /// If wrong: if too high, a failing disk stays in service.
+        max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: limits::REPAIRS_LISTED_MAX as u64 };
+        /// Treats every start as one on an old copy of the disk: the node votes only after a leader,
+        /// or all other voters, have confirmed what it may have forgotten. Set it on all nodes if
+        /// disks can be reverted to snapshots, or lose synced writes in a power cut.
+        /// If wrong: with `true`, a restart while another of three voters is down stops the cluster
+        /// until that voter returns. With `false`, an old copy that no running peer can recognise may
+        /// sell serials again.
+        distrust_restarts: bool = Kind::Flag { default: false };
+    }
+
     /// Serial codes printed on stamps.
     serials: Serials {
         /// File with the secret key: 64 hexadecimal digits, the same on all nodes. Lines that begin

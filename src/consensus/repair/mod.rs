@@ -1,0 +1,4 @@
+//! Protocol-aware recovery: a node that may have lost votes or entries takes no part in Raft until
+//! that is safe. `docs/concepts/disk-faults.md` has the protocol and its safety argument.
+
+pub(crate) mod report;

@@ -1,0 +1,39 @@
+//! State of a node's repairs, for its status, readiness and metrics.
+
+use crate::proto::storage::{Fork, Repair, RepairCause};
+
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct RepairReport {
+    /// Set while the node does not vote as usual.
+    pub current: Option<CurrentRepair>,
+    /// The most recent repairs, oldest first. Those caused only by a restart are not listed.
+    pub history: Vec<Repair>,
+    pub fork: Option<Fork>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CurrentRepair {
+    pub cause: RepairCause,
+    pub detail: String,
+    /// The node neither votes nor acknowledges. Otherwise it is catching up.
+    pub is_waiting: bool,
+    /// While there is no leader: the voters that do not respond.
+    pub waits_for: Vec<u64>,
+    /// All voters respond, and none has entries that are known to have been synced.
+    pub is_history_lost: bool,
+}
+
+impl RepairCause {
+    /// The name in the admin API, the log and the metrics.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Unspecified => "unknown",
+            Self::TornWrite => "torn_write",
+            Self::LostWrites => "lost_writes",
+            Self::OldCopy => "old_copy",
+            Self::Corruption => "corruption",
+            Self::Divergence => "divergence",
+            Self::Restart => "restart",
+        }
+    }
+}
