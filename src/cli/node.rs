@@ -1,6 +1,8 @@
 //! `node`: loads the configuration, then runs a node until it is asked to stop.
 
 use std::num::NonZero;
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
 
 use tokio::runtime::Runtime;
 
@@ -50,8 +52,15 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let ended = consensus.block_on(async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
         let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
-        node::run(loaded, &log, join, requests, clients.handle()).await
+        node::run_once(loaded, &log, join, requests, clients.handle()).await
     });
+    if let Err(node::Ended { failure, restarts: true }) = &ended {
+        tracing::error!(event = "repair_restart", reason = failure.message, "restarting to repair this node");
+        telemetry::flush();
+        let error = restart();
+        tracing::error!(event = "repair_not_restarted", %error, "failed to restart: the next start repairs this node");
+    }
+    let ended = ended.map_err(|ended| ended.failure);
     if let Err(Failure { code, message, next }) = &ended {
         tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");
     }
@@ -59,6 +68,18 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
     consensus.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
     ended
+}
+
+/// Replaces this process with a new run of the same command. It keeps its id, so a supervisor
+/// notices nothing. Returns only on failure.
+fn restart() -> std::io::Error {
+    match std::env::current_exe() {
+        Ok(program) => {
+            let mut arguments = std::env::args_os();
+            Command::new(program).arg0(arguments.next().unwrap_or_default()).args(arguments).exec()
+        }
+        Err(error) => error,
+    }
 }
 
 fn runtime(worker_threads: usize, name: &str) -> std::io::Result<Runtime> {

@@ -9,9 +9,9 @@ use std::time::Duration;
 use futures_util::stream::BoxStream;
 
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse, LevelRequest, LevelResponse,
+    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use crate::storage::{StorageError, Vote};
 
@@ -100,6 +100,15 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         request: DigestRequest,
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
+
+    /// No node is repaired over a link that does not implement this call.
+    fn inspect(
+        &self,
+        _request: InspectRequest,
+        _within: Duration,
+    ) -> impl Future<Output = Result<InspectResponse, LinkError>> + Send {
+        std::future::ready(Err(LinkError::Refused("this link has no inspections".to_owned())))
+    }
 
     /// A peer whose program lacks this call counts as responding with level 0 throughout, and so
     /// does every peer of a link that does not implement it.

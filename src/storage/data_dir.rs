@@ -7,10 +7,12 @@
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
 //! RESTORING   present until a restore is complete; no node starts on the directory meanwhile
 //! ADDRESSES   member addresses that were set offline, until the log has them
+//! INTEGRITY   the node's latest start, its repairs, and any fork
+//! MARK        a lower bound of what the log holds
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/
-//! repairs/    copies of what `stampede repair log` cut; the node never reads them
+//! repairs/    damaged files that repairs have kept; the node never reads them
 //! ```
 //! A directory belongs to one node id permanently, and to one cluster once it is initialised. A
 //! wiped directory is a new node. It must not reuse its old id, because it has forgotten its votes.
@@ -32,16 +34,19 @@ use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
+use super::log::{OpenedLog, mark, recovery};
 use super::{
     DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, OpenError, RocksLedger, RocksLog, StorageError, crash_point,
 };
 use crate::domain::FeatureLevel;
+use crate::proto::storage::LogMark;
 pub use crate::proto::storage::NodeIdentity;
 
 #[doc(hidden)]
 pub use crate::aliases::storage_data_dir::*;
 
 const JOINER: &str = "JOINER";
+pub(super) const REPAIRS: &str = "repairs";
 pub(super) const RESTORING: &str = "RESTORING";
 
 #[derive(Debug)]
@@ -119,6 +124,15 @@ impl DataDir {
 
     /// Initialises the directory on the first start: creates the stores, then `NODE`.
     fn create(&self, node_id: u64) -> Result<(), StorageError> {
+        self.create_stores()?;
+        let new = NodeIdentity { format_version: format_of(FeatureLevel::BASE), node_id, ..NodeIdentity::default() };
+        self.identity.update(|_| Ok(new), || crash_point::reach("data_dir.create.before_identity"))?;
+        crash_point::reach("data_dir.create.after_identity");
+        Ok(())
+    }
+
+    /// Durably creates an empty log and an empty ledger, or finishes doing so.
+    pub(super) fn create_stores(&self) -> Result<(), StorageError> {
         create_dir(&self.log_path())?;
         reject_leftover_files(&self.log_path())?;
         let log = RocksLog::open(&self.log_path())?;
@@ -131,13 +145,8 @@ impl DataDir {
             return Err(self.missing_identity_error("ledger"));
         }
         drop((log, ledger));
-        // Make the directory entries durable before `NODE`, which requires them.
         sync_dir(&self.log_path())?;
-        sync_dir(&self.path)?;
-        let new = NodeIdentity { format_version: format_of(FeatureLevel::BASE), node_id, ..NodeIdentity::default() };
-        self.identity.update(|_| Ok(new), || crash_point::reach("data_dir.create.before_identity"))?;
-        crash_point::reach("data_dir.create.after_identity");
-        Ok(())
+        sync_dir(&self.path)
     }
 
     fn missing_identity_error(&self, part: &str) -> StorageError {
@@ -237,13 +246,24 @@ impl DataDir {
         Ok((log, ledger))
     }
 
+    /// Opens the log offline: without a check for lost data, and without destroying the evidence.
     pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
+        self.require_log()?;
+        let (tail, found) = (recovery::find_bad_tail(&self.log_path())?, mark::read(&self.path)?);
+        recovery::check_droppable(tail.as_ref())?;
+        if let Some(found) = found.clone().filter(|_| tail.is_some()) {
+            mark::replace(&self.path, &LogMark { tail_dropped: true, ..found })?;
+        }
+        Ok(OpenedLog::open(&self.log_path(), memory)?.start_offline(found.unwrap_or_default())?)
+    }
+
+    pub(super) fn require_log(&self) -> Result<(), StorageError> {
         self.require_file("log/CURRENT")?;
         // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
         if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
-            return Err(self.missing_part_error("write-ahead log in log/").into());
+            return Err(self.missing_part_error("write-ahead log in log/"));
         }
-        RocksLog::open_with_memory(&self.log_path(), memory)
+        Ok(())
     }
 
     pub(super) fn open_ledger(&self, memory: MemoryBudget) -> Result<RocksLedger, StorageError> {

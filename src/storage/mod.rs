@@ -7,7 +7,7 @@
 //!
 //! Consensus uses the stores through [`LogStore`] and [`LedgerStore`]. The simulation has its own
 //! implementations, which lose unsynced writes. Every [`StorageError`] is fatal: the node reports
-//! it and stops.
+//! it and stops, or restarts to repair itself.
 
 pub mod access;
 pub mod apply;
@@ -43,12 +43,13 @@ pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
 pub use ledger::{BalancePage, DueTotal, LedgerScan, OrderPayments, Page, RefundsDue, RocksLedger, RocksView};
 pub use log::RocksLog;
+pub(crate) use log::integrity::{NoRepair, RepairPolicy};
 pub use stats::{DiskStats, StoreStats};
 
 use crate::domain::{Command, DrillId, FeatureLevel, LedgerTime, LedgerView, Reply};
 pub use crate::limits::MemoryBudget;
-use crate::proto::storage::MemberNode;
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
+use crate::proto::storage::{Integrity, MemberMark, MemberNode};
 
 #[doc(hidden)]
 pub use crate::aliases::storage::*;
@@ -77,6 +78,13 @@ pub(crate) enum OpenError {
     TornWrite {
         cause: String,
     },
+    /// The directory has lost data, and the node may not repair itself.
+    NotRepaired {
+        error: StorageError,
+        obstacle: NoRepair,
+    },
+    /// The ledger lacks entries that the log has purged.
+    Gap(StorageError),
     Other(StorageError),
 }
 
@@ -92,7 +100,7 @@ impl OpenError {
         match self {
             Self::UnfinishedRestore(path) => StorageError::Unusable(format!("{} holds an unfinished restore", path.display())),
             Self::TornWrite { cause } => StorageError::Corrupt { what: log::LAST_WRITE.to_owned(), cause },
-            Self::Other(error) => error,
+            Self::NotRepaired { error, .. } | Self::Gap(error) | Self::Other(error) => error,
         }
     }
 }
@@ -147,6 +155,33 @@ pub trait LogStore: Clone + Send + Sync + 'static {
     /// missing at the start only if they were purged. Records that are still queued may be missing
     /// at the end, so the caller keeps those in memory.
     fn read(&self, range: Range<u64>) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
+
+    /// The defaults of this method and the next four describe a store that keeps no evidence of
+    /// disk faults, and whose node is never repaired.
+    fn repair_policy(&self) -> RepairPolicy {
+        RepairPolicy::default()
+    }
+
+    /// The durable record of this node's starts, repairs and forks.
+    fn integrity(&self) -> Integrity {
+        Integrity::default()
+    }
+
+    /// Durably changes that record.
+    fn update_integrity(
+        &self,
+        _change: impl FnOnce(&mut Integrity) + Send + 'static,
+    ) -> impl Future<Output = Result<(), StorageError>> + Send {
+        std::future::ready(Ok(()))
+    }
+
+    /// The marks that were saved last, or older ones after a crash.
+    fn member_marks(&self) -> Vec<MemberMark> {
+        Vec::new()
+    }
+
+    /// Returns at once, and saves them in the background.
+    fn save_member_marks(&self, _members: Vec<MemberMark>) {}
 }
 
 /// A committed entry, to be applied.
@@ -314,6 +349,16 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
 
     /// The digest after each of the most recently applied entries, oldest first.
     fn recent_digests(&self) -> Vec<(u64, StateDigest)>;
+
+    /// The stored audit record of log index `index`, in `snapshot` or else in the ledger. Returns
+    /// `None` if that entry is not applied there, or the store cannot read single records.
+    fn audit_record(
+        &self,
+        _snapshot: Option<&Self::Snapshot>,
+        _index: u64,
+    ) -> impl Future<Output = Result<Option<Vec<u8>>, StorageError>> + Send {
+        std::future::ready(Ok(None))
+    }
 
     /// Builds a snapshot of the state at the time of the call. It is durable when the future
     /// resolves.

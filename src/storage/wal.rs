@@ -145,7 +145,8 @@ fn classify(file: &[u8], bad: usize) -> Tail {
     }
     // Each further fragment of a batch starts a block. Bytes after its last one are another batch.
     let fragments = std::iter::once(bad).chain((block_end(bad)..file.len()).step_by(BLOCK_BYTES));
-    let ends_early = |header: Header| matches!(header.kind, FULL | LAST) && header.end < file.len();
+    // A header that begins in a lost page has no checksum, and its length may be incomplete.
+    let ends_early = |header: Header| matches!(header.kind, FULL | LAST) && header.checksum != 0 && header.end < file.len();
     if fragments.filter_map(|at| Header::at(file, at)).any(ends_early) { Tail::DamagedEarlier } else { Tail::DamagedLast }
 }
 

@@ -39,6 +39,11 @@ impl DivergenceState {
         self.lock().diverged.keys().copied().collect()
     }
 
+    /// Drops all findings, because a fork explains them.
+    pub(crate) fn forget(&self) {
+        *self.lock() = Findings::default();
+    }
+
     pub(crate) fn is_undecided(&self) -> bool {
         self.lock().is_undecided
     }
@@ -48,7 +53,7 @@ impl DivergenceState {
     /// member even if no other responds.
     pub(crate) fn has_compared(&self) -> bool {
         // With a planted bug no rounds run.
-        self.lock().has_compared || planted::chosen().is_some()
+        self.lock().has_compared || planted::disables_repair()
     }
 
     /// Whether the ledger of `me`, this node, is free of doubt and may be copied to another node.

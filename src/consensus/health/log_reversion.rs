@@ -3,17 +3,15 @@
 //! This happens when a node starts on an older copy of its disk, or when its disk lies about syncs.
 //! The follower cannot detect it alone, and could vote for a candidate that lacks entries committed
 //! with its acknowledgement. So the leader sends the follower's match index with each append, and a
-//! follower that lacks any entry up to that index exits. The conflict never reaches the leader's
-//! openraft, which assumes that it cannot happen.
+//! follower that lacks any entry up to that index stops for a repair. Only then does it report the
+//! conflict, which makes the leader's openraft replicate the entries again.
 //!
-//! Limitation: a leader elected while the follower was down knows no match index for it, and simply
-//! replicates the missing entries.
+//! A leader that was elected while the follower was down knows no match index for it. The members'
+//! marks cover that case (`repair::gate`).
 
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-
-use crate::storage::StorageError;
 
 /// For each peer, a term in which this node was the leader, and the peer's match index in that
 /// term.
@@ -35,14 +33,14 @@ impl MatchIndexes {
     }
 }
 
-/// Returns an error if a follower that lacks the leader's entry at `conflict` had already
+/// Describes the loss if a follower that lacks the leader's entry at `conflict` had already
 /// acknowledged it, according to the leader's `match_index`.
-pub(crate) fn reversion_error(conflict: u64, match_index: Option<u64>) -> Option<StorageError> {
+pub(crate) fn reversion_error(conflict: u64, match_index: Option<u64>) -> Option<String> {
     let acknowledged = match_index.filter(|index| conflict <= *index)?;
-    Some(StorageError::Unusable(format!(
+    Some(format!(
         "this node acknowledged the log up to index {acknowledged} but lacks entry {conflict}: \
          its data directory is an older copy, or its disk lost synced writes"
-    )))
+    ))
 }
 
 #[cfg(test)]

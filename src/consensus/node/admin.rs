@@ -36,6 +36,9 @@ where
         if self.restored_members().is_some() {
             return self.start_restored_cluster().await;
         }
+        if self.has_lost_data() {
+            return Err(InitError::AlreadyInitialized);
+        }
         let mut voters = BTreeMap::new();
         for member in members {
             let node_id = member.node_id;

@@ -200,11 +200,7 @@ where
         if level <= self.inner.ledger.pledged_level() {
             return Ok(());
         }
-        if let Err(error) = self.inner.ledger.pledge_level(level).await {
-            let (why, raft) = (self.inner.log.failure().record(error), self.inner.raft.clone());
-            drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
-            return Err(PeerError::Stopped(why.to_string()));
-        }
+        self.inner.ledger.pledge_level(level).await.map_err(|error| self.stop_for(error))?;
         tracing::info!(
             event = "level_pledged",
             feature_level = level.0,

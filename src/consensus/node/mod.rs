@@ -3,10 +3,12 @@
 mod access;
 mod addresses;
 pub(super) mod admin;
+mod background;
 pub(super) mod drain;
 mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
+pub(crate) mod repair;
 mod restored;
 mod startup;
 pub(super) mod status;
@@ -25,7 +27,7 @@ use tokio::sync::Semaphore;
 
 use super::admission;
 use super::api::{
-    Clock, Consistency, LogBudget, NodeSettings, Read, ReadError, RetryReason, StartError, SubmitError, Submitted,
+    Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason, StartError, SubmitError, Submitted,
 };
 use super::compaction::catch_up::CatchUps;
 use super::health::cluster_clock::ClusterClock;
@@ -47,12 +49,13 @@ use super::raft::log_store::RaftLog;
 use super::raft::network::{Links, NetworkFactory, PeerHealth};
 use super::raft::state_machine::StateMachine;
 use super::read_index::ReadIndexer;
+use super::repair::gate::Gate;
 use super::types::TypeConfig;
 use crate::domain::Command;
 use crate::limits;
-use crate::planted::{self, Bug};
+#[cfg(feature = "planted-bugs")]
+use crate::planted::Bug;
 use crate::storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
-use tasks::{compaction, disk_floor, disk_stall, divergence, expiry};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
@@ -85,6 +88,8 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
     pub(super) draining: Arc<DrainState>,
+    pub(super) gate: Arc<Gate>,
+    pub(super) rebuild_permit: repair::rebuild::RebuildPermit<RT>,
     pub(super) stopped: Arc<AtomicBool>,
 }
 
@@ -163,15 +168,15 @@ where
         peers: P,
         clock: Clock,
     ) -> Result<Self, StartError> {
-        let (log, stored) = RaftLog::open(log).await?;
-        let config = restored::hold_elections(config, stored.vote);
+        let (log, _) = RaftLog::open(log).await?;
         startup::check_no_gap(&log, &ledger)?;
+        let gate = repair::begin_run::<RT, L, S>(settings.node_id, &log, &ledger, clock()).await?;
         startup::ensure_snapshot_covers_purged_log(&log, &ledger).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
         let time = Arc::new(ClusterClock::new(clock));
-        let heard = Arc::new(PeerHealth::new(time.clone()));
+        let heard = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
         let append_timeout = settings.scaled(limits::APPEND_TIMEOUT);
         let network =
             NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone(), append_timeout };
@@ -217,33 +222,13 @@ where
             isolation,
             changing_members: Arc::default(),
             draining: heard.draining.clone(),
+            gate,
+            rebuild_permit: Default::default(),
             stopped: Arc::default(),
         };
         let node = Self { inner: Arc::new(inner) };
         node.spawn_background_tasks();
         Ok(node)
-    }
-
-    /// Spawns the background tasks, which run until the node stops.
-    fn spawn_background_tasks(&self) {
-        let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, isolation, .. } = &*self.inner;
-        let stopped = || self.inner.stopped.clone();
-        drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
-        drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
-        drop(TypeConfig::<RT>::spawn(compaction::run(self.inner.clone())));
-        if !Bug::LeadWithStalledDisk.is_active() {
-            let disk_watch = disk_stall::run(raft.clone(), log.clone(), ledger.clone(), metrics.clone(), stopped());
-            drop(TypeConfig::<RT>::spawn(disk_watch));
-        }
-        let heard_within = settings.member_heard_within();
-        let floor_watch = disk_floor::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
-        drop(TypeConfig::<RT>::spawn(floor_watch));
-        drop(TypeConfig::<RT>::spawn(abort_when_isolated(isolation.clone(), proposer.clone(), reads.clone(), stopped())));
-        drop(TypeConfig::<RT>::spawn(self.clone().transfer_leadership_while_drained()));
-        // With a planted bug, leave divergence for the drill and simulation checkers to find.
-        if planted::chosen().is_none() {
-            drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
-        }
     }
 
     /// Proposes 1 to `limits::BATCH_COMMANDS_MAX` validated commands through the leader, and
@@ -281,7 +266,7 @@ where
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
-        if self.inner.isolation.is_isolated() {
+        if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
         }
@@ -314,11 +299,12 @@ where
             self.inner.metrics.reads_retry.add(1);
             return Err(ReadError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
+        let is_cut_off = || self.inner.isolation.is_isolated() || self.inner.gate.is_closed();
+        if self.inner.gate.is_rebuilding() || consistency == Consistency::Linearizable && is_cut_off() {
+            self.inner.metrics.reads_retry.add(1);
+            return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
+        }
         if consistency == Consistency::Linearizable {
-            if self.inner.isolation.is_isolated() {
-                self.inner.metrics.reads_retry.add(1);
-                return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
-            }
             let caught_up = self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await;
             match &caught_up {
                 Ok(()) => self.inner.metrics.reads_answered.add(1),
@@ -368,6 +354,13 @@ where
         self.inner.log.failure().get()
     }
 
+    /// Stops Raft because of `error`, and returns the error for the peer whose call found it.
+    fn stop_for(&self, error: StorageError) -> PeerError {
+        let (why, raft) = (self.inner.log.failure().record(error), self.inner.raft.clone());
+        drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
+        PeerError::Stopped(why.to_string())
+    }
+
     /// Sets whether free disk space is below the floor. Peers learn it from the next responses.
     pub fn set_disk_low(&self, is_low: bool) {
         self.inner.low_disks.set_local_low(is_low);
@@ -404,30 +397,5 @@ where
         // The result only says whether the task panicked; `status` has the reason.
         let _ = self.inner.raft.shutdown().await;
         self.inner.log.save_committed_now();
-    }
-}
-
-/// Aborts waiting writes and reads while this node is isolated.
-async fn abort_when_isolated<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
-    isolation: Arc<IsolationDetector<RT>>,
-    proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
-    reads: Arc<ReadIndexer<RT, S, P>>,
-    stopped: Arc<AtomicBool>,
-) where
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    let is_waited_for = || proposer.has_waiters() || reads.has_waiters();
-    let abort_waiters = || {
-        proposer.abort_waiters();
-        reads.abort_waiters();
-    };
-    isolation.watch(is_waited_for, abort_waiters, stopped).await;
-}
-
-/// Saves the commit position periodically, because an idle log has no append to carry it.
-async fn save_committed<RT: AsyncRuntime, L: LogStore>(log: RaftLog<L>, stopped: Arc<AtomicBool>) {
-    while !stopped.load(Ordering::Acquire) {
-        TypeConfig::<RT>::sleep(limits::COMMITTED_SAVE_INTERVAL).await;
-        log.save_committed_now();
     }
 }

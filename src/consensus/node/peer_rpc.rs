@@ -19,6 +19,7 @@ use crate::consensus::health::log_reversion::reversion_error;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::proposer::request::Origin;
 use crate::consensus::read_index::RoundError;
+use crate::consensus::repair::gate::Phase;
 use crate::consensus::types::codec::{self, WireError};
 use crate::consensus::types::wire;
 use crate::consensus::types::{Snapshot, TypeConfig};
@@ -29,8 +30,9 @@ use crate::proto::raft::{
     ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse, propose_response, read_index_response,
 };
+use crate::proto::storage::RepairCause;
 use crate::storage::codec::reply_to_proto;
-use crate::storage::{LedgerMeta, LedgerStore, LogStore, Vote};
+use crate::storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, Vote};
 
 impl From<WireError> for PeerError {
     fn from(error: WireError) -> Self {
@@ -56,55 +58,42 @@ where
         let invalid = Arc::new(Mutex::new(None));
         let found = invalid.clone();
         // The first invalid message ends the stream: continuing would skip its entries.
-        let low_disks = self.inner.low_disks.clone();
         let unanswered_ms = Arc::new(AtomicU64::new(0));
         let last_unanswered_ms = unanswered_ms.clone();
         // Use the first request's match index: a later one may be newer than the response that it
         // would be compared with.
         let match_index = Arc::new(OnceLock::new());
         let first_match_index = match_index.clone();
-        let node = self.clone();
+        let (node, applied) = (self.clone(), self.inner.ledger.meta().applied);
         let requests = requests.then(move |request| {
             first_match_index.get_or_init(|| request.match_index);
             unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
-            let refuses_new_orders = request.refuses_new_orders;
-            let request = wire::append_from_wire::<RT>(request);
-            if let Ok(request) = &request {
-                low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
-            }
-            let raises = request.as_ref().ok().and_then(raised_level).map(|level| (node.clone(), level));
-            async move {
-                if let Some((node, level)) = raises {
-                    node.pledge(level).await?;
-                }
-                request.map_err(PeerError::from)
-            }
+            let node = node.clone();
+            async move { node.admit_append(request, applied).await }
         });
         let requests =
             requests.scan((), move |(), request| std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok()));
         let (heard, time) = (self.inner.leader_contact.clone(), self.inner.time.clone());
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
-        let (raft, failure) = (self.inner.raft.clone(), self.inner.log.failure().clone());
+        // As of the stream's start, because a response may be computed before a repair finishes.
+        let (gate, is_in_repair) = (self.inner.gate.clone(), self.inner.gate.phase() != Phase::Trusted);
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
                 if let Err(StreamAppendError::Conflict(lacked)) = &result
-                    && let Some(error) = reversion_error(lacked.index, match_index.get().copied().flatten())
+                    && let Some(lost) = reversion_error(lacked.index, match_index.get().copied().flatten())
+                    && !is_in_repair
                 {
-                    let (why, raft) = (failure.record(error), raft.clone());
-                    drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
-                    return Err(PeerError::Stopped(why.to_string()));
+                    return Err(gate.demand_repair(RepairCause::OldCopy, lost));
                 }
                 // Record contact on the response, not on arrival: appends also arrive at a node
                 // whose disk is stalled and that therefore cannot follow.
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
                     heard.record(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
-                Ok(wire::append_result_to_wire(
-                    &result,
-                    time.local_ms(),
-                    low_disks.is_local_low(),
-                    draining.is_local_draining(),
-                ))
+                let declines_to_lead = draining.is_local_draining() || is_in_repair && gate.phase() != Phase::Trusted;
+                let response =
+                    wire::append_result_to_wire(&result, time.local_ms(), low_disks.is_local_low(), declines_to_lead);
+                Ok(AppendResponse { start: gate.run.start, ..response })
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });
@@ -113,37 +102,73 @@ where
         results.chain(end).boxed()
     }
 
+    /// Decodes a request, and checks that this node may act on it. `applied` is any position that
+    /// this node has applied.
+    async fn admit_append(
+        &self,
+        request: AppendRequest,
+        applied: Option<LogPosition>,
+    ) -> Result<AppendEntriesRequest<TypeConfig<RT>>, PeerError> {
+        self.inner.gate.started().await;
+        let entries = request.entries.iter().filter_map(|entry| entry.position);
+        self.check_leader(request.vote.unwrap_or_default(), applied, request.previous.into_iter().chain(entries))?;
+        self.inner.gate.learn_marks(&request.marks)?;
+        let refuses_new_orders = request.refuses_new_orders;
+        let request = wire::append_from_wire::<RT>(request)?;
+        self.inner.low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
+        if let Some(level) = raised_level(&request) {
+            self.pledge(level).await?;
+        }
+        Ok(request)
+    }
+
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
-        let response = self.inner.raft.vote(wire::vote_request_from_wire(request)?).await;
-        Ok(wire::vote_response_to_wire(
-            &response.map_err(stopped)?,
-            self.inner.time.local_ms(),
-            self.inner.low_disks.is_local_low(),
-        ))
+        self.respond_to_candidate(request, |request| self.inner.raft.vote(request)).await
     }
 
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_pre_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
-        let response = self.inner.raft.pre_vote(wire::vote_request_from_wire(request)?).await;
-        Ok(wire::vote_response_to_wire(
-            &response.map_err(stopped)?,
-            self.inner.time.local_ms(),
-            self.inner.low_disks.is_local_low(),
-        ))
+        self.respond_to_candidate(request, |request| self.inner.raft.pre_vote(request)).await
+    }
+
+    async fn respond_to_candidate<F>(
+        &self,
+        request: VoteRequest,
+        decide: impl FnOnce(openraft::raft::VoteRequest<TypeConfig<RT>>) -> F,
+    ) -> Result<VoteResponse, PeerError>
+    where
+        F: Future<Output = Result<openraft::raft::VoteResponse<TypeConfig<RT>>, RaftError<TypeConfig<RT>>>>,
+    {
+        let gate = &self.inner.gate;
+        gate.started().await;
+        gate.learn_marks(&request.mark)?;
+        let request = wire::vote_request_from_wire(request)?;
+        gate.check_vote(request.last_log_id)?;
+        let mark = gate.mark_of(request.vote.leader_id.voted_for);
+        let response = decide(request).await.map_err(stopped)?;
+        let response = wire::vote_response_to_wire(&response, self.inner.time.local_ms(), self.inner.low_disks.is_local_low());
+        Ok(VoteResponse { mark, ..response })
     }
 
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_transfer_leader(&self, request: TransferLeaderRequest) -> Result<TransferLeaderResponse, PeerError> {
+        self.inner.gate.started().await;
+        self.inner.gate.check_lead()?;
         let response = self.inner.raft.handle_transfer_leader(wire::transfer_from_wire(request)?).await;
         let accepted = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         if let Err(reason) = &accepted {
             tracing::warn!(event = "leadership_not_taken", %reason, "this node declined a leadership transfer");
         }
         Ok(TransferLeaderResponse { accepted: accepted.is_ok() })
+    }
+
+    /// Whether this node refuses entries and snapshots, so that none is worth receiving.
+    pub(crate) fn refuses_leaders(&self) -> bool {
+        self.inner.gate.is_closed()
     }
 
     /// Installs a fully received `snapshot` of the state that `meta` describes. The ledger store
@@ -157,6 +182,8 @@ where
         meta: &LedgerMeta,
         snapshot: S::Snapshot,
     ) -> Result<SnapshotResponse, PeerError> {
+        self.inner.gate.started().await;
+        self.check_snapshot(vote.unwrap_or_default(), meta, &snapshot).await?;
         let level = meta.cluster.level;
         let (vote, meta) = (wire::vote_from_wire(vote)?, wire::snapshot_meta(meta)?);
         // openraft would panic on a snapshot from a later term than the vote.
@@ -181,8 +208,8 @@ where
         }
         let not_leader =
             |leader: Option<u64>| propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) });
-        if self.ledger_differs() {
-            // The replies would come from a diverged ledger. Another node will be the leader soon.
+        if self.ledger_differs() || self.inner.gate.is_closed() {
+            // The replies would come from a ledger that is in doubt.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
         let submitted = match self.require_level_of(&commands, within).await {

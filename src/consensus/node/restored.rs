@@ -5,9 +5,9 @@
 //! to the cluster, because an empty node cannot safely be bound once there is a leader. It then
 //! wins its first election, and sends them its snapshot.
 
+use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, Config};
 
 use super::Node;
 use crate::consensus::api::InitError;
@@ -16,13 +16,9 @@ use crate::consensus::types::{TypeConfig, Vote, wire};
 use crate::limits;
 use crate::proto::storage::MemberNode;
 use crate::storage::offline::is_restore_vote;
-use crate::storage::{self, LedgerStore, LogStore};
+use crate::storage::{LedgerStore, LogStore};
 
-/// Turns elections off if the stored vote is still the one that a restore wrote.
-pub(super) fn hold_elections(config: Config, stored: Option<storage::Vote>) -> Config {
-    Config { enable_elect: config.enable_elect && !stored.is_some_and(is_restore_vote), ..config }
-}
-
+/// Whether this is still the vote that a restore wrote.
 pub(super) fn awaits_init(vote: &Vote) -> bool {
     is_restore_vote(wire::vote_to_wire(vote))
 }

@@ -14,6 +14,7 @@ use crate::consensus::health::leadership::{Leadership, has_quorum_contact, has_r
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
 use crate::consensus::types::wire;
+use crate::proto::storage::RepairCause;
 use crate::storage::{LedgerStore, LogStore};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
@@ -33,7 +34,7 @@ where
         let (committed, last) = self.inner.log.committed_and_last();
         let membership = metrics.membership_config.membership();
         let has_members = metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
-        let initialized = has_members && !restored::awaits_init(&metrics.vote);
+        let initialized = has_members && !restored::awaits_init(&metrics.vote) || self.has_lost_data();
         let matched = |node_id| {
             let replication = metrics.replication.as_ref()?;
             Some(replication.get(&node_id)?.as_ref()?.index)
@@ -88,8 +89,10 @@ where
         }
     }
 
-    pub(crate) fn repair_report(&self) -> crate::consensus::repair::report::RepairReport {
-        crate::consensus::repair::report::RepairReport::default()
+    /// Whether this node is in a repair that evidence has caused. Its log may be empty, but it has
+    /// been a member.
+    pub(super) fn has_lost_data(&self) -> bool {
+        self.inner.gate.current_repair().is_some_and(|repair| repair.cause != RepairCause::Restart)
     }
 
     /// Yields when the role, the vote, the leader or the membership changes, and ends when
@@ -103,7 +106,8 @@ where
     /// timeout. Without a quorum no other node can take over.
     #[must_use]
     pub fn hears_a_majority(&self) -> bool {
-        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), self.inner.settings.election_timeout_max)
+        let within = self.inner.settings.election_timeout_max;
+        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), within) && !self.inner.gate.is_closed()
     }
 
     /// Whether this node is in contact with a working leader.
@@ -130,6 +134,7 @@ where
         let election_timeout_max = self.inner.settings.election_timeout_max;
         match metrics.current_leader {
             None => false,
+            Some(_) if self.inner.gate.is_closed() => false,
             Some(leader) if leader == metrics.id => has_quorum_contact(metrics, election_timeout_max),
             // The leader's lease plus the maximum election timeout.
             Some(_) => self.inner.leader_contact.is_within(2 * election_timeout_max) && !self.inner.isolation.is_held_down(),

@@ -36,8 +36,11 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         // A leader that receives no responses stops its heartbeats, so that a quorum that still
         // hears it can elect another. This is openraft's minimum: a lease plus an election timeout.
         quorum_loss_probe_interval: Some(2 * election_timeout_max),
-        // A reverted log means a lost disk: that node must rejoin with a new id.
-        allow_log_reversion: Some(false),
+        // Only a follower in repair reports that it lacks entries which it had acknowledged. Any
+        // other stops instead (`health::log_reversion`).
+        allow_log_reversion: Some(true),
+        // The node turns elections on once it has inspected its peers.
+        enable_elect: false,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_after_entries),
         // The compaction task triggers all purges, and the snapshots that are due earlier.
         max_in_snapshot_log_to_keep: u64::MAX,

@@ -28,7 +28,7 @@ use crate::consensus::types::wire;
 use crate::consensus::types::{Entry, LogId, TypeConfig, Vote};
 use crate::limits;
 use crate::storage::codec::corrupt;
-use crate::storage::{LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError};
+use crate::storage::{LogPosition, LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError};
 
 pub(crate) struct RaftLog<L> {
     store: L,
@@ -91,6 +91,36 @@ impl<L: LogStore> RaftLog<L> {
 
     pub(crate) fn first_index(&self) -> u64 {
         self.tail().purged.map_or(0, |purged| purged.index + 1)
+    }
+
+    pub(crate) const fn store(&self) -> &L {
+        &self.store
+    }
+
+    pub(crate) fn purged(&self) -> Option<LogId> {
+        self.tail().purged
+    }
+
+    /// The vote that is on disk.
+    pub(crate) fn vote(&self) -> Option<Vote> {
+        self.tail().vote
+    }
+
+    /// The term of that vote.
+    pub(crate) fn term(&self) -> u64 {
+        self.vote().map_or(0, |vote| vote.leader_id.term)
+    }
+
+    /// Whether the log has this entry, or has purged its index.
+    pub(crate) async fn may_contain(&self, at: LogPosition) -> Result<bool, StorageError> {
+        let is_it = |entries: Vec<Entry>| entries.first().is_some_and(|entry| wire::position(&entry.log_id) == at);
+        Ok(at.index < self.first_index() || is_it(self.read_some(at.index..at.index + 1, 0).await?))
+    }
+
+    /// Waits until all writes so far are synced.
+    pub(crate) async fn flush(&self) -> Result<(), StorageError> {
+        let flushed = self.write_synced(LogWrite::Append(Vec::new())).await;
+        flushed.map_err(|error| StorageError::Io { operation: "sync the log", cause: error.to_string() })
     }
 
     pub(crate) fn next_index(&self) -> u64 {

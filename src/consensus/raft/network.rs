@@ -29,6 +29,7 @@ use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
 use super::snapshot_retry::SnapshotRetry;
+use crate::consensus::api::PeerError;
 use crate::consensus::compaction::catch_up::CatchUps;
 use crate::consensus::health::cluster_clock::ClusterClock;
 use crate::consensus::health::disk_space::LowDiskState;
@@ -37,11 +38,13 @@ use crate::consensus::health::draining::DrainState;
 use crate::consensus::health::follower_silence::FollowerSilence;
 use crate::consensus::health::log_reversion::MatchIndexes;
 use crate::consensus::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
+use crate::consensus::repair::gate::Gate;
 use crate::consensus::types::codec::WireError;
 use crate::consensus::types::wire;
 use crate::consensus::types::{LogId, Member, Snapshot, TypeConfig, Vote};
 use crate::limits;
 use crate::proto::raft::{self, AppendResponse};
+use crate::proto::storage::MemberMark;
 
 /// One link per member, created on first use and dropped when the member is removed or moves.
 pub(crate) struct Links<P: Peers> {
@@ -141,8 +144,8 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     snapshot_retry: SnapshotRetry,
 }
 
-/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact, divergence
-/// and catch-ups.
+/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact, divergence,
+/// catch-ups and repairs.
 pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) time: Arc<ClusterClock<RT>>,
     pub(crate) low_disks: Arc<LowDiskState>,
@@ -150,13 +153,15 @@ pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) divergence: Arc<DivergenceState>,
     pub(crate) silence: FollowerSilence<RT>,
     pub(crate) catch_ups: Arc<CatchUps<RT>>,
+    pub(crate) gate: Arc<Gate>,
     match_indexes: MatchIndexes,
 }
 
 impl<RT: AsyncRuntime> PeerHealth<RT> {
-    pub(crate) fn new(time: Arc<ClusterClock<RT>>) -> Self {
+    pub(crate) fn new(time: Arc<ClusterClock<RT>>, gate: Arc<Gate>) -> Self {
         Self {
             time,
+            gate,
             low_disks: Arc::default(),
             draining: Arc::default(),
             divergence: Arc::default(),
@@ -179,6 +184,11 @@ fn rpc_error<RT: AsyncRuntime>(error: LinkError) -> RPCError<TypeConfig<RT>> {
         // A peer that rejects a request will do so for a while, so back off as if it were down.
         LinkError::Unreachable(_) | LinkError::Refused(_) => RPCError::Unreachable(Unreachable::from_string(error)),
     }
+}
+
+/// Keeps a message from leaving a node whose gate is closed.
+fn withheld<RT: AsyncRuntime>(error: PeerError) -> RPCError<TypeConfig<RT>> {
+    RPCError::Unreachable(Unreachable::from_string(error))
 }
 
 /// Logs an invalid message from a peer, and makes openraft back off from it.
@@ -225,12 +235,18 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         })
     }
 
+    fn vote_request(&self, rpc: &VoteRequest<TypeConfig<RT>>) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
+        self.heard.gate.check_lead().map_err(withheld)?;
+        Ok(raft::VoteRequest { mark: self.heard.gate.mark_of(self.target), ..wire::vote_request_to_wire(rpc) })
+    }
+
     fn handle_vote_response(
         &self,
         response: Result<raft::VoteResponse, LinkError>,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
         self.heard.record_response(self.target, response.clock_ms, response.disk_low);
+        self.heard.gate.learn_marks(&response.mark).and_then(|()| self.heard.gate.check_lead()).map_err(withheld)?;
         wire::vote_response_from_wire(response).map_err(invalid_message)
     }
 }
@@ -262,8 +278,10 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
                 heard.match_indexes.record_heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
             }
             let (unanswered, match_index) = (heard.silence.record_send(target, term), heard.match_indexes.get(target, term));
-            wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
+            let marks = if is_heartbeat { heard.gate.marks() } else { heard.gate.mark_of(target).into_iter().collect() };
+            raft::AppendRequest { marks, ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index) }
         };
+        let gate = self.heard.gate.clone();
         let mut requests = input.map(to_wire).boxed();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
         async move {
@@ -271,13 +289,16 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             // Connecting before polling it would skip the back-off and retry a dead peer in a tight
             // loop.
             let Some(first) = requests.next().await else { return Ok(stream::empty().boxed()) };
-            let requests = stream::once(std::future::ready(first)).chain(requests).boxed();
+            gate.check_lead().map_err(withheld)?;
+            let rest = requests.take_while(move |_| std::future::ready(gate.check_lead().is_ok()));
+            let requests = stream::once(std::future::ready(first)).chain(rest).boxed();
             let responses = self.link().append(requests, answer_within).await.map_err(rpc_error)?;
             let heard = self.heard.clone();
             let hear = move |response: &Result<AppendResponse, LinkError>| {
                 if let Ok(response) = response {
                     heard.record_response(target, response.clock_ms, response.disk_low);
                     heard.draining.record_peer(target, response.draining);
+                    heard.gate.record_mark(&MemberMark { node_id: target, entries: 0, start: response.start });
                 }
             };
             Ok(responses.inspect(hear).map(append_result).boxed())
@@ -292,7 +313,8 @@ impl<RT: AsyncRuntime, P: Peers> NetVote<TypeConfig<RT>> for Network<RT, P> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link().vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
+        let request = self.vote_request(&rpc)?;
+        let response = self.link().vote(request, option.soft_ttl()).await;
         self.handle_vote_response(response)
     }
 
@@ -301,7 +323,8 @@ impl<RT: AsyncRuntime, P: Peers> NetVote<TypeConfig<RT>> for Network<RT, P> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link().pre_vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
+        let request = self.vote_request(&rpc)?;
+        let response = self.link().pre_vote(request, option.soft_ttl()).await;
         self.handle_vote_response(response)
     }
 }
@@ -331,6 +354,7 @@ impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> 
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
+        self.heard.gate.check_lead().map_err(withheld::<RT>)?;
         if !self.heard.divergence.may_copy_ledger(vote.leader_id.voted_for) {
             // openraft backs off and asks again.
             let withheld = LinkError::Unreachable("no snapshot is sent while this node's ledger is in doubt".to_owned());

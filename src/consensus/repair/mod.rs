@@ -1,4 +1,7 @@
 //! Protocol-aware recovery: a node that may have lost votes or entries takes no part in Raft until
 //! that is safe. `docs/concepts/disk-faults.md` has the protocol and its safety argument.
 
+pub(super) mod gate;
+pub(super) mod history;
 pub(crate) mod report;
+pub(super) mod survey;

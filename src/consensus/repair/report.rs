@@ -17,9 +17,9 @@ pub struct CurrentRepair {
     pub detail: String,
     /// The node neither votes nor acknowledges. Otherwise it is catching up.
     pub is_waiting: bool,
-    /// While there is no leader: the voters that do not respond.
+    /// While there is no leader: the members that do not respond.
     pub waits_for: Vec<u64>,
-    /// All voters respond, and none has entries that are known to have been synced.
+    /// All members respond, and none has all entries that may have been acknowledged.
     pub is_history_lost: bool,
 }
 

@@ -124,6 +124,7 @@ pub(crate) fn append_to_wire<RT: AsyncRuntime>(
         refuses_new_orders,
         unanswered_ms: u64::try_from(unanswered.as_millis()).unwrap_or(u64::MAX),
         match_index,
+        marks: Vec::new(),
     }
 }
 
@@ -156,7 +157,7 @@ pub(crate) fn append_result_to_wire<RT: AsyncRuntime>(
         Err(StreamAppendError::Conflict(expected)) => Wire::Conflict(raft::Conflict { expected: Some(position(expected)) }),
         Err(StreamAppendError::HigherVote(vote)) => Wire::HigherVote(vote_to_wire(vote)),
     };
-    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining }
+    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining, start: 0 }
 }
 
 pub(crate) fn append_result_from_wire<RT: AsyncRuntime>(
@@ -178,6 +179,7 @@ pub(crate) fn vote_request_to_wire<RT: AsyncRuntime>(request: &VoteRequest<TypeC
         vote: Some(vote_to_wire(&request.vote)),
         last_log: request.last_log_id.as_ref().map(position),
         leadership_transfer: request.leadership_transfer,
+        mark: None,
     }
 }
 
@@ -200,6 +202,7 @@ pub(crate) fn vote_response_to_wire<RT: AsyncRuntime>(
         last_log: response.last_log_id.as_ref().map(position),
         clock_ms,
         disk_low,
+        mark: None,
     }
 }
 

@@ -39,6 +39,10 @@ impl Lifecycle {
         self.is_stopping.store(true, Relaxed);
     }
 
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Relaxed)
+    }
+
     /// Returns true if the list has changed.
     pub fn set_series_of_other_keys(&self, series: Vec<String>) -> bool {
         let mut known = self.series_of_other_keys();

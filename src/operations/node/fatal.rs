@@ -4,7 +4,7 @@
 
 use crate::consensus::StartError;
 use crate::operations::exit::{Code, Failure};
-use crate::storage::{OpenError, StorageError};
+use crate::storage::{NoRepair, OpenError, StorageError};
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
 const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id, and keep the \
@@ -12,6 +12,7 @@ const CORRUPT: &str = "do not restart the node on this data: replace it with a n
 const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is faulty: replace the node";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
                         node's own directory is lost, replace the node";
+const FORKED: &str = "keep this data directory, and run `stampede recover compare`";
 const RESTORE_AGAIN: &str = "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
 const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";
 
@@ -29,7 +30,16 @@ pub(super) fn from_open_error(error: OpenError) -> Failure {
     let (code, next) = match &error {
         OpenError::UnfinishedRestore(_) => (Code::StorageUnusable, RESTORE_AGAIN),
         OpenError::TornWrite { .. } => (Code::StorageCorrupt, TORN),
-        OpenError::Other(error) => return of_storage(error),
+        OpenError::NotRepaired { error, obstacle } => {
+            let failure = of_storage(error);
+            let next = if *obstacle == NoRepair::Forked { FORKED } else { &failure.next };
+            return Failure::new(
+                failure.code,
+                error.to_string(),
+                format!("the node does not repair itself, because {obstacle}; {next}"),
+            );
+        }
+        OpenError::Gap(error) | OpenError::Other(error) => return of_storage(error),
     };
     Failure::new(code, error.into_storage_error().to_string(), next)
 }

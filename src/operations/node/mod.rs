@@ -9,7 +9,8 @@
 //! `init`.
 //!
 //! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
-//! supervisor restarts it, and a half-working node would be worse than a stopped one.
+//! supervisor restarts it, and a half-working node would be worse than a stopped one. A node that
+//! has lost data restarts instead, to get it back from the others (`repair`).
 
 pub(crate) mod addresses;
 mod backups;
@@ -19,7 +20,9 @@ mod observe;
 mod ports;
 mod protection;
 mod reload;
+mod repair;
 mod scrub;
+mod settings;
 pub mod stop;
 mod supervisor;
 
@@ -35,8 +38,12 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 use self::ports::Ports;
 use self::protection::Protection;
 pub use self::protection::read_certificates;
+pub(crate) use self::repair::Ended;
+use self::repair::Repairer;
+pub(super) use self::settings::members;
+use self::settings::{configured_members, dial, log_budget, settings};
 use self::stop::{LeadershipTransfer, StopRequests, hand_over};
-use super::config::{Config, LoadedConfig, MemberAddresses};
+use super::config::{Config, LoadedConfig};
 use super::exit::{Code, Failure};
 use super::gateway_secrets;
 use super::health::Lifecycle;
@@ -44,17 +51,16 @@ use super::serial_key;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use crate::clock;
-use crate::consensus::{LogBudget, Node, NodeSettings, NodeStatus, TransferError};
+use crate::consensus::{Node, NodeStatus, TransferError};
 use crate::domain::invariants::contradictions;
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{KeyCheck, LedgerView as _};
 use crate::limits::{MEMBER_CONTACT_TIMEOUT, STATUS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
-use crate::proto::storage::{AddressChange, MemberNode};
+use crate::proto::storage::AddressChange;
 use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{DataDir, LedgerStore as _, MemoryBudget, RocksLog, StorageError};
+use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
 use crate::transport::gateways;
-use crate::transport::peers::DialOverrides;
-use crate::transport::peers::contact::{self, ConfiguredMembers};
+use crate::transport::peers::contact;
 use crate::transport::security::Dialer;
 use crate::transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 
@@ -66,6 +72,7 @@ struct RunningNode {
     node: ClusterNode,
     log: RocksLog,
     data: Arc<DataDir>,
+    repairer: Repairer,
     lifecycle: Arc<Lifecycle>,
     /// The first storage error that a request hit. Consensus records its own.
     storage_error: watch::Sender<Option<StorageError>>,
@@ -82,14 +89,25 @@ struct RunningNode {
 /// Runs a node until it is asked to stop or fails.
 ///
 /// # Errors
-/// The node could not start, or hit a fatal error.
+/// The node could not start, or hit a fatal error. If it can repair itself, its next start does so.
 pub async fn run(
+    loaded: &LoadedConfig,
+    log: &LogControl,
+    join: Option<&str>,
+    requests: StopRequests,
+    clients: &Handle,
+) -> Result<(), Failure> {
+    run_once(loaded, log, join, requests, clients).await.map_err(|ended| ended.failure)
+}
+
+/// Like [`run`], for a caller that can restart the process.
+pub(crate) async fn run_once(
     loaded: &LoadedConfig,
     log: &LogControl,
     join: Option<&str>,
     mut requests: StopRequests,
     clients: &Handle,
-) -> Result<(), Failure> {
+) -> Result<(), Ended> {
     let config = &loaded.config;
     let secrets = Secrets {
         protection: Protection::watch(config)?,
@@ -104,7 +122,7 @@ pub async fn run(
     if !features.is_empty() {
         tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
     }
-    let running = tokio::select! {
+    let (running, repairs_before) = tokio::select! {
         started = start(config, join, secrets.serial_keys.checks(), secrets.protection.dialer()) => started?,
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
@@ -116,13 +134,14 @@ pub async fn run(
     }
     tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
     supervisor::notify(NotifyState::Ready);
-    let ended = serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
-    if ended.is_err() {
-        // Closing a store on a hung disk would block the exit. Acknowledged writes are already
-        // durable.
-        std::mem::forget(running);
-    }
-    ended
+    let served = serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
+    let Err(failure) = served else { return Ok(()) };
+    let (repairer, error, was_stopping) =
+        (running.repairer.clone(), running.first_storage_error(), running.lifecycle.is_stopping());
+    // Closing a store on a hung disk would block the exit. Acknowledged writes are already durable.
+    std::mem::forget(running);
+    let ended = repairer.after_failure(failure, repairs_before, error).await;
+    Err(Ended { restarts: ended.restarts && !was_stopping, ..ended })
 }
 
 async fn serve_and_stop(
@@ -181,15 +200,22 @@ pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>
     })
 }
 
-async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, dialer: Dialer) -> Result<RunningNode, Failure> {
+/// Also returns the number of repairs that were recorded before consensus started.
+async fn start(
+    config: &Config,
+    join: Option<&str>,
+    key_checks: Vec<KeyCheck>,
+    dialer: Dialer,
+) -> Result<(RunningNode, u64), Ended> {
     let started = std::time::Instant::now();
     let (data, at) = join::resolve_identity(config, join, &key_checks, &dialer).await?;
-    // Opening replays the write-ahead logs after a crash, which can block for seconds.
-    let (opened, memory) =
-        (data.clone(), MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX)));
-    let stores = tokio::task::spawn_blocking(move || opened.open_log_and_ledger(memory)).await;
-    let stores = stores.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))?;
-    let (log, ledger) = stores.map_err(fatal::from_open_error)?;
+    let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
+    let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks).with_dialer(dialer);
+    let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
+    let peers = peers.with_snapshot_rate(config.raft.snapshot_max_rate.bytes());
+    let repairer = Repairer::new(config, data.clone())?;
+    let (log, ledger) = repairer.open_stores(config, &identity, &peers).await?;
+    let repairs_before = repairer.count();
     let NodeIdentity { node_id, cluster_id, .. } = data.identity();
     tracing::info!(
         event = "stores_open",
@@ -197,8 +223,6 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
         applied = ledger.meta().applied.map(|at| at.index),
         "log and ledger are open"
     );
-    let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
-    let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks).with_dialer(dialer);
     let address_change = addresses::load(&identity, &ledger.meta()).map_err(|error| fatal::of_storage(&error))?;
     let named = configured_members(config);
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;
@@ -207,17 +231,19 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
-    let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
-    let peers = peers.with_snapshot_rate(config.raft.snapshot_max_rate.bytes());
     let (budget, settings) = (log_budget(config), settings(config, node_id));
     let node = Node::start_within(budget, settings, log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
-    let node = node.map_err(|error| fatal::of_start(&error))?;
+    let node = match node {
+        Ok(node) => node,
+        Err(error) => return Err(repairer.after_start_error(&error).await),
+    };
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
-    Ok(RunningNode {
+    let running = RunningNode {
         node,
         log,
         data,
+        repairer,
         lifecycle,
         storage_error,
         identity,
@@ -225,46 +251,8 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, d
         started,
         address_change,
         contact_timeout: answer_within,
-    })
-}
-
-fn configured_members(config: &Config) -> ConfiguredMembers {
-    let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
-    ConfiguredMembers { members, dial: dial(config) }
-}
-
-/// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a
-/// member at the same address under a new id.
-fn dial(config: &Config) -> DialOverrides {
-    let dialled = || config.cluster.members.iter().filter_map(|member| Some((member, member.dial.clone()?)));
-    DialOverrides {
-        by_id: dialled().map(|(member, dial)| (member.id, dial)).collect(),
-        by_peer_address: dialled().map(|(member, dial)| (member.peer.clone(), dial)).collect(),
-    }
-}
-
-fn settings(config: &Config, node_id: u64) -> NodeSettings {
-    let raft = &config.raft;
-    NodeSettings {
-        node_id,
-        cluster_name: config.cluster.name.clone(),
-        heartbeat: raft.heartbeat,
-        election_timeout_min: raft.election_timeout_min,
-        election_timeout_max: raft.election_timeout_max,
-        snapshot_after_entries: raft.snapshot_after_entries,
-        entries_kept_after_snapshot: raft.entries_kept_after_snapshot,
-        append_entries_max: raft.append_entries_max,
-        // The schema's maximum fits in any `usize`.
-        entries_in_flight_max: usize::try_from(raft.entries_in_flight_max).unwrap_or(usize::MAX),
-    }
-}
-
-fn log_budget(config: &Config) -> LogBudget {
-    LogBudget {
-        snapshot_after_bytes: config.raft.snapshot_after_log.bytes(),
-        kept_bytes: config.raft.log_kept_after_snapshot.bytes(),
-        catch_up_bytes: config.raft.log_kept_for_catch_up.bytes(),
-    }
+    };
+    Ok((running, repairs_before))
 }
 
 /// Serves until asked to stop. Logs status changes, and returns an error if one is fatal.
@@ -414,14 +402,4 @@ impl LeadershipTransfer for RunningNode {
     async fn transfer_leader(&self, within: Duration) -> Result<u64, TransferError> {
         self.node.transfer_leader(None, within).await
     }
-}
-
-/// Returns the initial members for `init`.
-pub(super) fn members(config: &Config) -> Vec<MemberNode> {
-    let member = |member: &MemberAddresses| MemberNode {
-        node_id: member.id,
-        peer_address: member.peer.clone(),
-        client_address: member.client.clone(),
-    };
-    config.cluster.members.iter().map(member).collect()
 }

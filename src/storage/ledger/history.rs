@@ -1,6 +1,10 @@
 //! Paged reads of the audit trail. Records are returned as stored, because their hashes are
 //! computed over those bytes. A read blocks briefly: a page has about [`limits::AUDIT_PAGE_BYTES`].
 
+use std::path::Path;
+
+use rocksdb::DB;
+
 use super::RocksView;
 use super::source::{ReadSource, Records};
 use crate::domain::LedgerTime;
@@ -32,6 +36,23 @@ impl RocksView {
         let record = Records::real(self.state()).range(keys::audit(index), keys::successor(&keys::audit(index)));
         Ok(record.read_last(|_, value| decode_audit_record(value))?.ok_or_else(|| missing(index))??.ledger_time)
     }
+
+    /// Returns one record, or `None` if its entry is not applied yet.
+    pub(super) fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+        if self.index() < Some(index) {
+            return Ok(None);
+        }
+        let record = Records::real(self.state()).range(keys::audit(index), keys::successor(&keys::audit(index)));
+        record.read_last(|_, value| value.to_vec())?.ok_or_else(|| missing(index)).map(Some)
+    }
+}
+
+/// Returns one record of a checkpoint, without modifying `dir`.
+pub(super) fn audit_record_in_checkpoint(dir: &Path, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+    let mut options = super::generation::options();
+    options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
+    let db = DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?;
+    db.get(keys::audit(index)).map_err(rocks("read the audit record"))
 }
 
 pub(super) fn audit_page(source: &impl ReadSource, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {

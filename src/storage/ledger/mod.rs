@@ -257,6 +257,15 @@ impl LedgerStore for RocksLedger {
         self.shared.recent.lock().iter().copied().collect()
     }
 
+    async fn audit_record(&self, snapshot: Option<&RocksSnapshot>, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+        let (snapshot, view) = (snapshot.cloned(), self.view());
+        let read = move || match snapshot {
+            Some(snapshot) => history::audit_record_in_checkpoint(&snapshot.dir(), index),
+            None => view.audit_record(index),
+        };
+        tokio::task::spawn_blocking(read).await.map_err(io("read the audit record"))?
+    }
+
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
         let building = self.shared.snapshots.building_path();
         let checkpoint = self.enqueue(|reply| Job::Checkpoint(building.clone(), reply));

@@ -1,58 +1,78 @@
 //! Damage check of the Raft log's write-ahead log (WAL), before RocksDB replays it.
 //!
 //! Each group commit is one batch in the WAL, and is synced before the next is written. A power cut
-//! can therefore tear only the last one, and any unsynced commit positions just before it.
+//! can therefore tear only the last one. A disk that damages acknowledged writes can leave the same
+//! bytes, so a node that repairs itself treats every bad tail as a loss (`storage::offline`).
+//! Otherwise:
 //!
 //! | the newest file ends with | the log |
 //! |---|---|
-//! | a batch that is cut short, or only zeros | drops it with a warning: its sync never finished |
+//! | a batch that is cut short, or only zeros | drops it with a warning |
 //! | a damaged batch of full length | does not open until [`LogRepair`](super::LogRepair) cuts it |
 //! | damage, and then another batch | does not open |
 //!
-//! In the second case a power cut may have kept some pages of an unacknowledged write, or the disk
-//! may have damaged an acknowledged one. Nothing on this node tells the two apart, so an operator
-//! decides. A closed file must be whole; RocksDB's manifest detects one that is short or missing.
-//!
-//! A disk that truncates or zeroes synced data up to the end of the file looks like the first case.
-//! The node then loses acknowledged writes, and only a leader that remembers them can notice.
+//! A closed file must be whole; RocksDB's manifest detects one that is short or missing.
 
 use std::path::{Path, PathBuf};
 
+use rocksdb::{DB, DBRecoveryMode};
+
+use super::options::options;
 use crate::limits;
 use crate::storage::codec::corrupt;
+use crate::storage::files::rocks;
 use crate::storage::wal::{self, Batches, Tail};
-use crate::storage::{OpenError, StorageError};
+use crate::storage::{LogState, MemoryBudget, OpenError, StorageError};
 
 /// The `what` of the [`StorageError::Corrupt`] that [`LogRepair`](super::LogRepair) can repair.
 pub const LAST_WRITE: &str = "the last write to the log";
 
 /// The bytes after the last intact batch of the newest WAL file.
-pub(super) struct BadTail {
-    pub(super) file: PathBuf,
-    pub(super) offset: usize,
-    pub(super) bytes: Vec<u8>,
-    /// The write is of full length, so it may have been synced and acknowledged.
-    pub(super) needs_repair: bool,
+pub(in crate::storage) struct BadTail {
+    pub(in crate::storage) file: PathBuf,
+    pub(in crate::storage) offset: usize,
+    pub(in crate::storage) bytes: Vec<u8>,
+    pub(in crate::storage) kind: Tail,
 }
 
-/// Fails if opening the log in `dir` could drop an acknowledged write.
-pub(super) fn check(dir: &Path) -> Result<(), OpenError> {
-    let Some(BadTail { file, offset, bytes, needs_repair }) = find_bad_tail(dir)? else { return Ok(()) };
-    let (file, bytes) = (file.display(), bytes.len());
-    if needs_repair {
-        let data_dir = dir.parent().unwrap_or(dir).display();
-        let cause = format!(
-            "the {bytes} bytes from offset {offset} of {file} are damaged, either by a power cut before they were \
-             acknowledged or by the disk afterwards; `stampede repair log --data-dir {data_dir}` shows what can be cut"
-        );
-        return Err(OpenError::TornWrite { cause });
+impl BadTail {
+    /// Fails if more than the last write is damaged.
+    pub(in crate::storage) fn check_is_last_write(&self) -> Result<(), StorageError> {
+        if self.kind == Tail::DamagedEarlier { Err(damage_before_last_write(&self.file, self.offset)) } else { Ok(()) }
     }
+
+    /// Fails unless the tail is most likely a write whose sync never finished.
+    pub(in crate::storage) fn check_is_unfinished(&self) -> Result<(), OpenError> {
+        self.check_is_last_write()?;
+        if self.kind != Tail::DamagedLast {
+            return Ok(());
+        }
+        let data_dir = self.file.ancestors().nth(2).unwrap_or(&self.file).display();
+        let cause = format!(
+            "{self} are damaged, either by a power cut before they were acknowledged or by the disk afterwards; `stampede \
+             repair log --data-dir {data_dir}` shows what can be cut"
+        );
+        Err(OpenError::TornWrite { cause })
+    }
+}
+
+impl std::fmt::Display for BadTail {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the {} bytes from offset {} of {}", self.bytes.len(), self.offset, self.file.display())
+    }
+}
+
+/// Fails unless RocksDB may drop `tail` when it opens the log.
+pub(in crate::storage) fn check_droppable(tail: Option<&BadTail>) -> Result<(), OpenError> {
+    let Some(tail) = tail else { return Ok(()) };
+    tail.check_is_unfinished()?;
+    let (file, offset, bytes) = (tail.file.display(), tail.offset, tail.bytes.len());
     tracing::warn!(event = "log_tail_dropped", %file, offset, bytes, "dropping an unfinished write at the end of the log");
     Ok(())
 }
 
-/// Reads every WAL file in `dir`. Damage before the last write is an error.
-pub(super) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError> {
+/// Reads every WAL file in `dir`. Damage in a closed one is an error.
+pub(in crate::storage) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError> {
     let mut files = wal::files(dir)?;
     let Some(newest) = files.pop() else { return Ok(None) };
     let mut bytes = wal::read(&newest)?;
@@ -67,11 +87,21 @@ pub(super) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError>
     let (offset, tail) = Batches::of(&bytes).into_tail();
     // Only a short tail is known to be a single write, because its fragments can be followed.
     let is_too_long = tail != Tail::Short && bytes.len() - offset > limits::LOG_TORN_BYTES_MAX;
-    if tail == Tail::DamagedEarlier || is_too_long {
-        return Err(damage_before_last_write(&newest, offset));
-    }
-    let bad = BadTail { file: newest, offset, bytes: bytes.split_off(offset), needs_repair: tail == Tail::DamagedLast };
-    Ok((tail != Tail::Empty).then_some(bad))
+    let kind = if is_too_long { Tail::DamagedEarlier } else { tail };
+    Ok((tail != Tail::Empty).then(|| BadTail { file: newest, offset, bytes: bytes.split_off(offset), kind }))
+}
+
+/// Opens the log in `dir` up to a damaged last write, without changing it.
+pub(super) fn open_read_only(dir: &Path) -> Result<DB, StorageError> {
+    let mut options = options(MemoryBudget::default());
+    options.create_if_missing(false);
+    options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
+    DB::open_for_read_only(&options, dir, false).map_err(rocks("open the log"))
+}
+
+/// The state of the log in `dir` without its damaged last write.
+pub(in crate::storage) fn state_without_tail(dir: &Path) -> Result<LogState, StorageError> {
+    super::records::read_state(&open_read_only(dir)?)
 }
 
 fn damage_before_last_write(file: &Path, offset: usize) -> StorageError {

@@ -1,21 +1,25 @@
 //! Offline repair of a Raft log whose last write is damaged.
 //!
-//! The repair saves the damaged bytes under `repairs/` in the data directory, and then truncates
-//! the write-ahead log. Both steps are atomic and synced, and the copy is named after its contents,
-//! so an interrupted repair can simply be repeated.
+//! The repair saves the damaged bytes under `repairs/` in the data directory, records that the node
+//! may have lost data, and then truncates the write-ahead log. Each step is atomic and synced, and
+//! the copy is named after its contents, so an interrupted repair can simply be repeated.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use rocksdb::{DB, DBRecoveryMode};
-
-use super::recovery::{BadTail, find_bad_tail};
-use super::{options, read_records, read_state};
-use crate::limits;
+use super::integrity::IntegrityFile;
+use super::mark;
+use super::records::{read_records, read_state};
+use super::recovery::{BadTail, find_bad_tail, open_read_only};
+use crate::domain::FeatureLevel;
+use crate::proto::storage::{LogMark, Repair, RepairCause};
 use crate::storage::codec::corrupt;
-use crate::storage::data_dir::{self, DataDir, NodeIdentity};
-use crate::storage::files::{create_dir_durably, replace_file, rocks};
-use crate::storage::{LogState, StorageError, wal};
+use crate::storage::data_dir::{self, DataDir, NodeIdentity, REPAIRS};
+use crate::storage::files::{create_dir_durably, replace_file};
+use crate::storage::format::level_of;
+use crate::storage::wal::{self, Tail};
+use crate::storage::{LogState, StorageError};
+use crate::{clock, limits};
 
 /// The examined log of a stopped node. The data directory stays locked until this is dropped.
 pub struct LogRepair {
@@ -24,6 +28,10 @@ pub struct LogRepair {
     pub kept: LogState,
     /// `None` if the log needs no repair.
     pub damaged: Option<DamagedWrite>,
+    /// The synced data that is lost with the damaged write, if any is known to be.
+    pub(crate) lost: Option<String>,
+    mark: LogMark,
+    path: PathBuf,
     _lock: File,
 }
 
@@ -51,8 +59,20 @@ impl LogRepair {
         if wal::files(&dir)?.is_empty() {
             return Err(corrupt("log", format_args!("{} has no write-ahead log", dir.display())));
         }
-        let damaged = find_bad_tail(&dir)?.filter(|tail| tail.needs_repair).map(|tail| DamagedWrite::new(tail, path));
-        Ok(Self { identity, kept: verify_rest(&dir)?, damaged, _lock: lock })
+        let tail = find_bad_tail(&dir)?;
+        tail.as_ref().map_or(Ok(()), BadTail::check_is_last_write)?;
+        let damaged = tail.filter(|tail| tail.kind == Tail::DamagedLast).map(|tail| DamagedWrite::new(tail, path));
+        let (kept, mark) = (verify_rest(&dir)?, mark::read(path)?.unwrap_or_default());
+        let lost = mark.missing_from(&kept);
+        if let (None, Some(lost)) = (&damaged, &lost) {
+            return Err(corrupt("log", lost));
+        }
+        Ok(Self { identity, kept, damaged, lost, mark, path: path.to_owned(), _lock: lock })
+    }
+
+    /// Whether the node will wait for its peers after a cut, which makes starting it safe.
+    pub(crate) fn rejoins_safely(&self) -> bool {
+        level_of(self.identity.format_version) >= FeatureLevel::TWO
     }
 
     /// Saves a copy of the damaged write, if there is one, and cuts it from the log.
@@ -63,6 +83,13 @@ impl LogRepair {
         let Some(damaged) = &self.damaged else { return Ok(()) };
         create_dir_durably(&damaged.copy_dir)?;
         replace_file(&damaged.copy_dir, &damaged.copy_name, &damaged.bytes, || ())?;
+        if self.rejoins_safely() {
+            let cause = if self.lost.is_some() { RepairCause::LostWrites } else { RepairCause::TornWrite };
+            let detail = "`stampede repair log` cut a damaged last write".to_owned();
+            let repair = Repair { confirmed: true, ..Repair::new(cause, detail, clock::unix_ms()).with_mark(&self.mark) };
+            IntegrityFile::open(&self.path)?.update(|record| record.begin(repair))?;
+        }
+        mark::replace(&self.path, &self.mark.clone().moved_to(&self.kept))?;
         wal::truncate(&damaged.file, damaged.offset)
     }
 }
@@ -71,7 +98,7 @@ impl DamagedWrite {
     fn new(BadTail { file, offset, bytes, .. }: BadTail, data_dir: &Path) -> Self {
         let (name, hash) = (file.file_name().unwrap_or_default().display(), blake3::hash(&bytes).to_hex());
         let copy_name = format!("{name}-{offset}-{hash:.16}.cut");
-        Self { file, offset, bytes, copy_dir: data_dir.join("repairs"), copy_name }
+        Self { file, offset, bytes, copy_dir: data_dir.join(REPAIRS), copy_name }
     }
 
     /// The file in which [`LogRepair::cut`] saves the bytes.
@@ -83,10 +110,7 @@ impl DamagedWrite {
 
 /// Opens the log read-only, up to the damaged write, and reads every entry.
 fn verify_rest(dir: &Path) -> Result<LogState, StorageError> {
-    let mut options = options(crate::storage::MemoryBudget::default());
-    options.create_if_missing(false);
-    options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-    let db = DB::open_for_read_only(&options, dir, false).map_err(rocks("open the log"))?;
+    let db = open_read_only(dir)?;
     let state = read_state(&db)?;
     let [mut next, end] = [state.purged, state.last].map(|position| position.map_or(0, |position| position.index + 1));
     while next < end {

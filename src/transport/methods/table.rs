@@ -172,6 +172,7 @@ methods! {
         pub read_index: peer("ReadIndex");
         pub digest: peer("Digest");
         pub level: peer("Level");
+        pub(crate) inspect: peer("Inspect");
         pub summary: peer("Summary");
     }
     without_metrics {

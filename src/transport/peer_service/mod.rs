@@ -19,9 +19,9 @@ use crate::domain::FeatureLevel;
 use crate::proto::raft::peer_service_server::PeerService;
 use crate::proto::raft::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest, DigestResponse,
-    IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse, SummaryRequest, SummaryResponse,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
+    IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse,
+    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse,
+    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
 };
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
@@ -272,6 +272,18 @@ impl PeerService for Peers {
             .count(async {
                 self.check_member(request.metadata())?;
                 Ok(Response::new(self.node.on_level(request.into_inner()).await.map_err(Failure::from)?))
+            })
+            .await
+    }
+
+    async fn inspect(&self, request: Request<InspectRequest>) -> Result<Response<InspectResponse>, Status> {
+        #[cfg(feature = "drill-controls")]
+        self.refuse_if_capped()?;
+        self.calls
+            .inspect
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(self.node.on_inspect(request.into_inner()).await.map_err(Failure::from)?))
             })
             .await
     }

@@ -47,6 +47,9 @@ impl SnapshotIntake {
     pub(super) async fn resume(&self, mut parts: Parts, reports: &Reports) -> Result<Step, Status> {
         self.until_stopped(async {
             let (vote, manifest) = header(&mut parts).await?;
+            if self.node.refuses_leaders() {
+                return Err(refused("this node is in repair, or knows of a fork"));
+            }
             let files = manifest.files.len();
             let resuming = async {
                 let _reading = self.reading.lock().await;

@@ -33,9 +33,10 @@ use super::snapshot::SnapshotSender;
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse,
-    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse,
-    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest,
+    InspectResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
+    ReadIndexResponse, SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse, append_response,
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
@@ -363,6 +364,17 @@ impl PeerLink for GrpcPeerLink {
 
     async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
         self.call(request, within, |mut client, request| async move { client.digest(request).await }).await
+    }
+
+    async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
+        let send = |mut client: Client, request| async move {
+            match client.inspect(request).await {
+                // An older node is not a failing one. The empty response has no state.
+                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(InspectResponse::default())),
+                response => response,
+            }
+        };
+        self.call(request, within, send).await
     }
 
     async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {

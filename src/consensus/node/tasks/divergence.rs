@@ -6,12 +6,14 @@
 //! still replicates the log and votes, which need no ledger, so divergence never costs the cluster
 //! its quorum, and at most a minority is ever out of service. If no majority agrees, the correct
 //! ledger is unknown: all nodes keep serving, and all report it. The leader then sends no snapshot
-//! and promotes no node, because a copy of its ledger would count as a second witness.
+//! and promotes no node, because a copy of its ledger would count as a second witness. From feature
+//! level 2, a diverged node then rebuilds itself (`node::repair`).
 //!
 //! This check misses a corrupt record that has not been modified since (see `storage::digest`);
 //! `check invariants` reads every record. A diverged node that restarts is out of service again
 //! from its first round of responses.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
@@ -21,6 +23,7 @@ use openraft::type_config::TypeConfigExt;
 
 use super::disk_stall::most_up_to_date_voter;
 use crate::consensus::node::Node;
+use crate::consensus::node::repair::inspect_all;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{Member, TypeConfig};
 use crate::limits;
@@ -83,8 +86,14 @@ where
         }
     };
     let digests = join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
-    let held = digests.into_iter().flatten().chain([(me, own.digest)]).collect();
+    let held: BTreeMap<_, _> = digests.into_iter().flatten().chain([(me, own.digest)]).collect();
+    // The digests also differ after a fork, when the minority may be the one that is right.
+    let others = if held.values().all(|digest| *digest == own.digest) { BTreeMap::new() } else { inspect_all(node).await };
+    if node.inner.gate.fork().is_some() {
+        return;
+    }
     node.inner.divergence.record_round(log_index, &membership, &held, leads);
+    node.rebuild_if_diverged(&others);
     if node.ledger_differs() {
         // Requests that are already admitted would be served from the diverged ledger.
         node.inner.proposer.abort_waiters();

@@ -138,7 +138,7 @@ impl RocksSnapshot {
         name_of(self.meta())
     }
 
-    fn dir(&self) -> PathBuf {
+    pub(super) fn dir(&self) -> PathBuf {
         lock(&self.shared.dir).clone()
     }
 

@@ -1,0 +1,78 @@
+//! Start of a node's background tasks, and the two that need no file of their own.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use openraft::AsyncRuntime;
+use openraft::type_config::TypeConfigExt;
+
+use super::tasks::{compaction, disk_floor, disk_stall, divergence, expiry};
+use super::{Inner, Node, repair};
+use crate::consensus::health::isolation::IsolationDetector;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::proposer::Proposer;
+use crate::consensus::proposer::raft_target::RaftTarget;
+use crate::consensus::raft::log_store::RaftLog;
+use crate::consensus::read_index::ReadIndexer;
+use crate::consensus::types::TypeConfig;
+use crate::limits;
+use crate::planted::{self, Bug};
+use crate::storage::{LedgerStore, LogStore};
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Spawns the background tasks, which run until the node stops.
+    pub(super) fn spawn_background_tasks(&self) {
+        let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, isolation, .. } = &*self.inner;
+        let stopped = || self.inner.stopped.clone();
+        drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(compaction::run(self.inner.clone())));
+        if !Bug::LeadWithStalledDisk.is_active() {
+            let disk_watch = disk_stall::run(raft.clone(), log.clone(), ledger.clone(), metrics.clone(), stopped());
+            drop(TypeConfig::<RT>::spawn(disk_watch));
+        }
+        let heard_within = settings.member_heard_within();
+        let floor_watch = disk_floor::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
+        drop(TypeConfig::<RT>::spawn(floor_watch));
+        drop(TypeConfig::<RT>::spawn(abort_when_isolated(isolation.clone(), proposer.clone(), reads.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(self.clone().transfer_leadership_while_drained()));
+        drop(TypeConfig::<RT>::spawn(repair::watch_peers(self.clone())));
+        drop(TypeConfig::<RT>::spawn(repair::record_progress(self.clone())));
+        // With a planted bug, leave divergence for the drill and simulation checkers to find.
+        if !planted::disables_repair() {
+            drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
+        }
+    }
+}
+
+/// Aborts waiting writes and reads while this node is isolated.
+async fn abort_when_isolated<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
+    isolation: Arc<IsolationDetector<RT>>,
+    proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
+    reads: Arc<ReadIndexer<RT, S, P>>,
+    stopped: Arc<AtomicBool>,
+) where
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    let is_waited_for = || proposer.has_waiters() || reads.has_waiters();
+    let abort_waiters = || {
+        proposer.abort_waiters();
+        reads.abort_waiters();
+    };
+    isolation.watch(is_waited_for, abort_waiters, stopped).await;
+}
+
+/// Saves the commit position periodically, because an idle log has no append to carry it.
+async fn save_committed<RT: AsyncRuntime, L: LogStore>(log: RaftLog<L>, stopped: Arc<AtomicBool>) {
+    while !stopped.load(Ordering::Acquire) {
+        TypeConfig::<RT>::sleep(limits::COMMITTED_SAVE_INTERVAL).await;
+        log.save_committed_now();
+    }
+}

@@ -1,0 +1,104 @@
+//! Fork detection: checks what leaders and peers send against this node's committed entries.
+//!
+//! openraft assumes that every entry below its commit position matches the leader's. It would
+//! acknowledge entries that it does not hold, and splice the two histories.
+
+use openraft::AsyncRuntime;
+
+use crate::consensus::api::PeerError;
+use crate::consensus::node::Node;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::repair::history::{self, Comparison};
+use crate::consensus::types::{Member, wire};
+use crate::proto::raft::{HistoryPoint, InspectRequest};
+use crate::proto::storage::Fork;
+use crate::storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, StorageError, Vote};
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
+        self.inner.gate.record_fork(Fork { node_id: self.inner.settings.node_id, other_node_id, log_index })
+    }
+
+    /// Checks that this node may follow `leader`, whose log has `positions`. `applied` is any
+    /// position that this node has applied.
+    pub(crate) fn check_leader(
+        &self,
+        leader: Vote,
+        applied: Option<LogPosition>,
+        mut positions: impl Iterator<Item = LogPosition>,
+    ) -> Result<(), PeerError> {
+        // Read before the terms, so that they are at least the one in which it was committed.
+        let committed = self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
+        let (leader_term, own) = (self.inner.gate.check_follow(leader.term)?, self.inner.log.vote());
+        let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else { return Ok(()) };
+        let own = wire::vote_to_wire(&own);
+        let is_second_leader = own.committed && leader.committed && own.term == leader.term && own.node_id != leader.node_id;
+        // A deposed leader may have entries that were replaced since. Raft rejects it.
+        let is_current = leader.term >= leader_term.max(own.term);
+        if is_second_leader || is_current && positions.any(|position| history::contradicts(position, committed)) {
+            return self.record_fork(leader.node_id, committed.index);
+        }
+        Ok(())
+    }
+
+    /// Checks that this node may follow `leader`, and that its snapshot, which `meta` describes,
+    /// continues this node's history.
+    pub(crate) async fn check_snapshot(
+        &self,
+        leader: Vote,
+        meta: &LedgerMeta,
+        snapshot: &S::Snapshot,
+    ) -> Result<(), PeerError> {
+        let applied = self.inner.ledger.meta().applied;
+        self.check_leader(leader, applied, meta.applied.into_iter())?;
+        let Some(index) = applied.map(|at| at.index).min(meta.applied.map(|at| at.index)) else { return Ok(()) };
+        if self.inner.ledger.audit_record(None, index).await.is_ok_and(|record| record.is_none()) {
+            // The store cannot read single records.
+            return Ok(());
+        }
+        let points =
+            |at| async move { Some([self.history_point(None, at).await?, self.history_point(Some(snapshot), at).await?]) };
+        match history::compare(index, points).await {
+            Some(Comparison::SameEntries(_)) => Ok(()),
+            Some(Comparison::Forked(at)) => self.record_fork(leader.node_id, at),
+            None => Err(PeerError::Refused("the snapshot's history could not be compared with this node's".to_owned())),
+        }
+    }
+
+    /// Compares the histories up to the point that a peer has sent. Returns its index if they have
+    /// the same entries.
+    pub(super) async fn compare_with_peer(&self, node_id: u64, member: &Member, theirs: HistoryPoint) -> Option<u64> {
+        let theirs = &theirs;
+        let points = |at| async move {
+            let request = InspectRequest { history_index: Some(at), ..InspectRequest::default() };
+            let theirs =
+                if at == theirs.index { theirs.clone() } else { self.inspect(node_id, member, request).await?.history? };
+            Some([self.history_point(None, at).await?, theirs])
+        };
+        match history::compare(theirs.index, points).await? {
+            Comparison::SameEntries(through) => Some(through),
+            Comparison::Forked(at) => self.record_fork(node_id, at).ok().and(None),
+        }
+    }
+
+    /// Reads a point of the history in a received `snapshot`, or else in the ledger. Corruption of
+    /// the ledger stops the node. An I/O error may pass, and only fails this comparison.
+    pub(super) async fn history_point(&self, snapshot: Option<&S::Snapshot>, index: u64) -> Option<HistoryPoint> {
+        let record = self.inner.ledger.audit_record(snapshot, index).await.transpose()?;
+        match record.and_then(|record| history::point(index, record)) {
+            Ok(point) => Some(point),
+            Err(error @ StorageError::Corrupt { .. }) if snapshot.is_none() => {
+                self.stop_for(error);
+                None
+            }
+            Err(_) => None,
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Background task that inspects the peers, and gives floors to those that are in repair.
+//!
+//! It calls all members at the start, and while this node has no leader. A leader calls only those
+//! that acknowledge nothing. Every call also exchanges marks and forks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
+
+use futures_util::future::join_all;
+use openraft::AsyncRuntime;
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::type_config::TypeConfigExt;
+
+use crate::consensus::health::leadership::has_recent_ack;
+use crate::consensus::node::Node;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::repair::survey::{Survey, Verdict};
+use crate::consensus::types::{Member, TypeConfig, wire};
+use crate::limits;
+use crate::planted::DiskBug;
+use crate::proto::raft::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
+use crate::storage::{LedgerStore, LogPosition, LogStore};
+
+/// A member's response.
+pub(crate) struct Inspected {
+    pub(crate) state: NodeState,
+    /// The member is known to have the same entries as this node up to this log index.
+    pub(crate) same_entries_through: Option<u64>,
+}
+
+/// Runs until the node stops.
+pub(crate) async fn watch_peers<RT, L, S, P>(node: Node<RT, L, S, P>)
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    // openraft publishes the stored membership when its task first runs.
+    let _published = node.inner.raft.with_raft_state(|_| ()).await;
+    // A peer that does not respond must not delay the start for long.
+    let _in_time = TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, inspect_all(&node)).await;
+    node.inner.gate.end_start();
+    node.allow_elections();
+    let (mut previous_round, mut floors) = (BTreeMap::new(), BTreeMap::new());
+    while !node.inner.stopped.load(Ordering::Acquire) {
+        if node.hears_leader() {
+            previous_round.clear();
+            node.inner.gate.set_waits_for(Vec::new());
+            node.help_silent_members(&mut floors).await;
+        } else {
+            node.survey(&mut previous_round).await;
+        }
+        TypeConfig::<RT>::sleep(node.inner.settings.scaled(limits::INSPECT_INTERVAL)).await;
+    }
+}
+
+/// Inspects all other members, and compares their histories with this node's.
+pub(crate) async fn inspect_all<RT, L, S, P>(node: &Node<RT, L, S, P>) -> BTreeMap<u64, Inspected>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    let history_index =
+        node.inner.ledger.meta().applied.map(|applied| applied.index).filter(|_| node.inner.gate.fork().is_none());
+    let inspect = |(node_id, member): (u64, Member)| async move {
+        let response = node.inspect(node_id, &member, InspectRequest { history_index, ..InspectRequest::default() }).await?;
+        let same_entries_through = match response.history {
+            Some(theirs) => node.compare_with_peer(node_id, &member, theirs).await,
+            None => None,
+        };
+        Some((node_id, Inspected { state: response.state?, same_entries_through }))
+    };
+    join_all(node.other_members().into_iter().map(inspect)).await.into_iter().flatten().collect()
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// The voters and learners of the effective and the committed membership, but this node.
+    pub(super) fn other_members(&self) -> BTreeMap<u64, Member> {
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let members = metrics.committed_membership_config.nodes().chain(metrics.membership_config.nodes());
+        members.filter(|(node_id, _)| **node_id != metrics.id).map(|(node_id, member)| (*node_id, member.clone())).collect()
+    }
+
+    /// The voters of those two memberships.
+    pub(super) fn voter_sets(&self) -> Vec<BTreeSet<u64>> {
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let both = [&metrics.committed_membership_config, &metrics.membership_config];
+        both.into_iter().flat_map(|stored| stored.membership().get_joint_config().clone()).collect()
+    }
+
+    /// Makes one call. Returns `None` if the member does not respond.
+    pub(super) async fn inspect(&self, node_id: u64, member: &Member, request: InspectRequest) -> Option<InspectResponse> {
+        let gate = &self.inner.gate;
+        let request = InspectRequest { node_id: gate.run.node_id, mark: gate.mark_of(node_id), fork: gate.fork(), ..request };
+        let within = self.inner.settings.scaled(limits::INSPECT_TIMEOUT);
+        let response = self.inner.links.get(node_id, member).inspect(request, within).await.ok()?;
+        // Either closes the gate, which is all that needs doing.
+        let _forked = response.fork.map(|fork| gate.record_fork(fork));
+        let _is_old_copy = gate.learn_marks(&response.mark);
+        Some(response)
+    }
+
+    /// On the leader: gives a floor to each member that waits for one. `floors` has the last one
+    /// for each, so that a repeat costs no entry.
+    async fn help_silent_members(&self, floors: &mut BTreeMap<u64, Floor>) {
+        if !self.hears_a_majority() {
+            return;
+        }
+        let within = self.inner.settings.election_timeout_max;
+        let mut silent = self.other_members();
+        silent.retain(|node_id, _| !has_recent_ack(&self.inner.raft.metrics().borrow_watched(), *node_id, within));
+        let known = &*floors;
+        let help = |(node_id, member): (u64, Member)| async move {
+            let state = self.inspect(node_id, &member, InspectRequest::default()).await?.state?;
+            let floor = match known.get(&node_id) {
+                _ if state.phase() != RepairPhase::Waiting => return None,
+                Some(floor) if floor.nonce == state.nonce => *floor,
+                _ => self.commit_barrier().await.map(|at| Floor { nonce: state.nonce, term: at.term, position: Some(at) })?,
+            };
+            self.inspect(node_id, &member, InspectRequest { floor: Some(floor), ..InspectRequest::default() }).await;
+            Some((node_id, floor))
+        };
+        *floors = join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
+    }
+
+    /// On the leader: commits a blank entry in its own term, and returns the position.
+    pub(super) async fn commit_barrier(&self) -> Option<LogPosition> {
+        if DiskBug::GrantWithoutCommit.is_active() {
+            return self.inner.log.committed_and_last().0.as_ref().map(wire::position);
+        }
+        let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
+        let at = wire::position(&TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?.ok()?.log_id);
+        // A write also succeeds if a later leader commits it.
+        (self.inner.log.term() == at.term).then_some(at)
+    }
+
+    /// Runs one round of a survey. If it equals the previous one, tells the nodes in repair the
+    /// verdict.
+    async fn survey(&self, previous_round: &mut BTreeMap<u64, NodeState>) {
+        let (me, others, voter_sets) = (self.inner.settings.node_id, self.other_members(), self.voter_sets());
+        let mut states: BTreeMap<_, _> = inspect_all(self).await.into_iter().map(|(id, it)| (id, it.state)).collect();
+        let silent: Vec<u64> = others.keys().copied().filter(|node_id| !states.contains_key(node_id)).collect();
+        states.insert(me, self.node_state());
+        let has_leader = states.values().any(|state| state.leads);
+        let is_complete = silent.is_empty() || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
+        self.inner.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
+        let is_repeated = std::mem::replace(previous_round, states.clone()) == states;
+        let is_current = self.other_members() == others && self.voter_sets() == voter_sets;
+        if has_leader || !(is_complete && is_repeated && is_current) {
+            return;
+        }
+        let survey = Survey { me, states: &states, voter_sets: &voter_sets };
+        let mut has_branches = false;
+        for last in survey.logs().collect::<Vec<_>>() {
+            // A purge may overtake the read. The next round tries again.
+            let Ok(is_contained) = self.inner.log.may_contain(last).await else { return };
+            has_branches |= !is_contained;
+        }
+        let Some(verdict) = survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none()) else { return };
+        let tell = |(node_id, state): (&u64, &NodeState)| {
+            let request = match verdict {
+                Verdict::Floor(term, at) => {
+                    InspectRequest { floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }), ..Default::default() }
+                }
+                Verdict::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
+            };
+            let (node_id, member) = (*node_id, others.get(node_id));
+            async move {
+                match member {
+                    Some(member) => drop(self.inspect(node_id, member, request).await),
+                    None => drop(self.on_inspect(request).await),
+                }
+            }
+        };
+        join_all(states.iter().filter(|(_, state)| state.phase() != RepairPhase::None).map(tell)).await;
+    }
+}

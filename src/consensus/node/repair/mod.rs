@@ -1,0 +1,72 @@
+//! A node's part in repairs: its own start and finish, inspections of its peers, and the checks of
+//! a leader's history. `consensus::repair` has the rules.
+
+mod fork;
+mod inspect;
+mod progress;
+pub(crate) mod rebuild;
+mod respond;
+pub(crate) mod testing;
+
+use std::sync::Arc;
+
+use openraft::AsyncRuntime;
+use openraft::storage::RaftLogStorage;
+
+use crate::consensus::raft::log_store::RaftLog;
+use crate::consensus::repair::gate::{Gate, Run};
+use crate::consensus::types::TypeConfig;
+use crate::planted::DiskBug;
+use crate::proto::storage::{Repair, RepairCause};
+use crate::storage::{LedgerStore, LogStore, StorageError};
+
+pub(super) use inspect::{inspect_all, watch_peers};
+pub(super) use progress::record_progress;
+
+/// Records this start durably, and returns the gate of the new run.
+pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
+    node_id: u64,
+    log: &RaftLog<L>,
+    ledger: &S,
+    now_ms: u64,
+) -> Result<Arc<Gate>, StorageError> {
+    let (store, before) = (log.store(), log.store().integrity());
+    let start = now_ms.max(before.last_start + 1);
+    store.update_integrity(move |record| record.last_start = start).await?;
+    let nonce = random_nonce(RT::thread_rng());
+    let run = Run { node_id, nonce, start: store.integrity().last_start, previous_start: before.last_start };
+    let distrusts = store.repair_policy().distrust_restarts && !DiskBug::TrustRestarts.is_active();
+    let restart = || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
+    let repair = before.unfinished().cloned().or_else(|| distrusts.then(restart));
+    if let Some(repair) = &repair {
+        let (cause, detail) = (repair.cause().name(), &repair.detail);
+        tracing::warn!(
+            event = "repair_started",
+            cause,
+            detail,
+            "this node may have lost data: it does not vote until that is safe"
+        );
+        drop_replaced_entries::<RT, L, S>(log, ledger).await?;
+    }
+    let (log, ledger) = (log.clone(), ledger.clone());
+    let holds = move |entries| log.next_index() >= entries || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries);
+    Ok(Arc::new(Gate::new(run, repair, before.fork, store.member_marks(), Box::new(holds))))
+}
+
+fn random_nonce(mut source: impl rand::Rng) -> u64 {
+    source.next_u64()
+}
+
+/// Empties a log that does not lead to the ledger's last entry. A log that loses a truncation gets
+/// back the entries that a later leader replaced. openraft restarts it after the ledger.
+async fn drop_replaced_entries<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
+    log: &RaftLog<L>,
+    ledger: &S,
+) -> Result<(), StorageError> {
+    let Some(applied) = ledger.meta().applied else { return Ok(()) };
+    if log.may_contain(applied).await? {
+        return Ok(());
+    }
+    let truncated = RaftLogStorage::<TypeConfig<RT>>::truncate_after(&mut log.clone(), log.purged()).await;
+    truncated.map_err(|error| StorageError::Io { operation: "truncate the log", cause: error.to_string() })
+}

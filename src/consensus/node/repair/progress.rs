@@ -1,0 +1,131 @@
+//! Background task that makes the gate's state durable: marks, evidence and the end of a repair.
+
+use std::sync::atomic::Ordering;
+
+use openraft::AsyncRuntime;
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::type_config::TypeConfigExt;
+
+use crate::consensus::node::{Node, restored};
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::repair::gate::Phase;
+use crate::consensus::types::TypeConfig;
+use crate::limits;
+use crate::proto::storage::{AppliedMembership, Fork, Integrity, MemberMark, Repair, RepairCause};
+use crate::storage::codec::corrupt;
+use crate::storage::{LedgerStore, LogStore, StorageError};
+
+/// Runs until the node stops.
+pub(crate) async fn record_progress<RT, L, S, P>(node: Node<RT, L, S, P>)
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    let mut saved = Saved { membership_index: node.inner.log.store().integrity().membership.map(|it| it.index()), fork: None };
+    while !node.inner.stopped.load(Ordering::Acquire) {
+        if let Err(error) = node.save_progress(&mut saved).await {
+            node.stop_for(error);
+            return;
+        }
+        TypeConfig::<RT>::sleep(limits::REPAIR_POLL_INTERVAL).await;
+    }
+}
+
+struct Saved {
+    membership_index: Option<u64>,
+    fork: Option<Fork>,
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    async fn save_progress(&self, saved: &mut Saved) -> Result<(), StorageError> {
+        let (gate, store) = (&self.inner.gate, self.inner.log.store());
+        self.update_marks();
+        let membership = self.inner.ledger.meta().membership;
+        if membership.as_ref().map(AppliedMembership::index) > saved.membership_index {
+            saved.membership_index = membership.as_ref().map(AppliedMembership::index);
+            store.update_integrity(|record| record.membership = membership).await?;
+        }
+        if let Some(fork) = gate.fork() {
+            return if saved.fork.replace(fork).is_none() { self.halt_for(fork).await } else { Ok(()) };
+        }
+        if let Some(((cause, detail), forgotten_start)) = gate.demanded_repair() {
+            let repair = Repair::new(cause, detail.clone(), self.inner.time.local_ms());
+            let begin = move |record: &mut Integrity| {
+                record.last_start = record.last_start.max(forgotten_start);
+                record.begin(repair);
+            };
+            store.update_integrity(begin).await?;
+            return Err(if cause == RepairCause::OldCopy { StorageError::Unusable(detail) } else { corrupt("ledger", detail) });
+        }
+        match gate.phase() {
+            Phase::CatchingUp(floor) if self.inner.log.committed_and_last().1 >= Some(floor) => self.finish_repair().await,
+            _ => Ok(()),
+        }
+    }
+
+    /// On the leader, notes how many committed entries each member has acknowledged.
+    fn update_marks(&self) {
+        let (gate, metrics) = (&self.inner.gate, self.inner.raft.metrics());
+        let metrics = metrics.borrow_watched();
+        for (node_id, matched) in metrics.replication.iter().flatten() {
+            let entries = (*matched).min(metrics.local_committed).map_or(0, |at| at.index + 1);
+            gate.record_mark(&MemberMark { node_id: *node_id, entries, start: 0 });
+        }
+        // A node that lags keeps the marks of members that it does not know yet.
+        let newest_id = metrics.membership_config.nodes().map(|(node_id, _)| *node_id).max();
+        gate.retain_marks(|node_id| Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some());
+        self.inner.log.store().save_member_marks(gate.marks());
+    }
+
+    async fn halt_for(&self, fork: Fork) -> Result<(), StorageError> {
+        self.inner.raft.runtime_config().elect(false);
+        self.inner.divergence.forget();
+        self.inner.proposer.abort_waiters();
+        self.inner.reads.abort_waiters();
+        tracing::error!(
+            event = "history_forked",
+            found_by = fork.node_id,
+            other = fork.other_node_id,
+            log_index = fork.log_index,
+            "two nodes have committed different entries, so the cluster stops: keep every data directory, and run `stampede \
+             recover compare`"
+        );
+        self.inner.log.store().update_integrity(move |record| record.fork = Some(fork)).await
+    }
+
+    async fn finish_repair(&self) -> Result<(), StorageError> {
+        let Some(repair) = &self.inner.gate.repair else { return Ok(()) };
+        self.inner.log.flush().await?;
+        let (number, now_ms) = (repair.number, self.inner.time.local_ms());
+        if repair.cause() != RepairCause::Restart {
+            let finish = move |record: &mut Integrity| {
+                // A later repair may have been recorded meanwhile.
+                if let Some(repair) = record.repairs.last_mut().filter(|last| last.number == number) {
+                    repair.finished_at_ms = Some(now_ms);
+                }
+            };
+            self.inner.log.store().update_integrity(finish).await?;
+        }
+        self.inner.gate.finish_repair();
+        self.allow_elections();
+        tracing::info!(event = "repair_finished", cause = repair.cause().name(), "this node has caught up, and votes again");
+        Ok(())
+    }
+
+    /// Turns elections on, unless something still holds them.
+    pub(super) fn allow_elections(&self) {
+        if self.inner.gate.check_lead().is_ok() && !self.inner.log.vote().as_ref().is_some_and(restored::awaits_init) {
+            self.inner.raft.runtime_config().elect(true);
+        }
+    }
+}

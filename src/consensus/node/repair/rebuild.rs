@@ -1,0 +1,86 @@
+//! Rebuilds: a node discards a corrupt or diverged ledger, and its log with it.
+//!
+//! That destroys copies which may be intact, so the node first stops and asks the leader. The leader
+//! commits a blank entry without it, which proves that a quorum has synced all that it ever
+//! acknowledged. The leader permits one rebuild at a time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use openraft::type_config::TypeConfigExt;
+use openraft::type_config::alias::InstantOf;
+use openraft::{AsyncRuntime, Instant as _};
+use parking_lot::Mutex;
+
+use super::inspect::{Inspected, inspect_all};
+use crate::consensus::node::Node;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::types::TypeConfig;
+use crate::domain::FeatureLevel;
+use crate::limits;
+use crate::planted::DiskBug;
+use crate::proto::raft::{InspectRequest, RepairPhase};
+use crate::proto::storage::RepairCause;
+use crate::storage::{LedgerStore, LogStore};
+
+/// On the leader: the node that was last permitted to rebuild, and when. It does not respond until
+/// it has replaced its stores.
+pub(crate) type RebuildPermit<RT> = Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>;
+
+/// Asks the members once whether the stopped node `node_id` may discard its stores.
+pub async fn may_discard(node_id: u64, members: &[impl PeerLink], within: Duration) -> bool {
+    let request = InspectRequest { node_id, asks_to_discard: true, ..InspectRequest::default() };
+    let responses = join_all(members.iter().map(|member| member.inspect(request, within))).await;
+    responses.into_iter().flatten().any(|response| response.may_discard)
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Decides whether the stopped member `node_id` may discard its stores. Only a leader whose
+    /// ledger may be copied agrees.
+    pub(super) async fn permit_rebuild(&self, node_id: u64) -> bool {
+        let can_supply = || self.hears_a_majority() && self.inner.divergence.may_copy_ledger(self.inner.settings.node_id);
+        if !can_supply() {
+            return false;
+        }
+        let permit_before = *self.inner.rebuild_permit.lock();
+        let others = Box::pin(inspect_all(self)).await;
+        let is_busy = others.values().any(|other| other.state.is_rebuilding)
+            || permit_before.is_some_and(|(other, since)| {
+                other != node_id && !others.contains_key(&other) && since.elapsed() < limits::REBUILD_START_MAX
+            });
+        {
+            let mut permit = self.inner.rebuild_permit.lock();
+            if (is_busy || *permit != permit_before) && !DiskBug::RepairTogether.is_active() {
+                return false;
+            }
+            *permit = Some((node_id, TypeConfig::<RT>::now()));
+        }
+        self.commit_barrier().await.is_some() && can_supply()
+    }
+
+    /// Restarts a diverged node for a rebuild, if a majority is sound and has the same entries.
+    /// Until then it still votes and replicates.
+    pub(crate) fn rebuild_if_diverged(&self, others: &BTreeMap<u64, Inspected>) {
+        let (me, diverged) = (self.inner.settings.node_id, self.inner.divergence.diverged());
+        let Some(log_index) = self.inner.divergence.diverged_at(me) else { return };
+        let is_sound = |node_id: &&u64| {
+            !diverged.contains(node_id) && others.get(node_id).is_some_and(|it| it.same_entries_through >= Some(log_index))
+        };
+        let has_majority = self.voter_sets().iter().all(|voters| 2 * voters.iter().filter(is_sound).count() > voters.len());
+        let is_next = diverged.first() == Some(&me) && others.values().all(|other| other.state.phase() == RepairPhase::None);
+        let is_allowed = self.inner.log.store().repair_policy().automatic && self.level() >= FeatureLevel::TWO;
+        let follows = self.hears_leader() && self.leadership().my_term().is_none();
+        if is_allowed && follows && has_majority && (is_next || DiskBug::RepairTogether.is_active()) {
+            let detail = format!("the ledger differs from the majority's at log index {log_index}");
+            self.inner.gate.demand_repair(RepairCause::Divergence, detail);
+        }
+    }
+}

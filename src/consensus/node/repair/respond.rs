@@ -1,0 +1,99 @@
+//! Handler of a peer's inspection.
+
+use openraft::AsyncRuntime;
+use openraft::raft::VoteRequest;
+
+use crate::consensus::api::PeerError;
+use crate::consensus::node::Node;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::repair::gate::Phase;
+use crate::consensus::repair::report::RepairReport;
+use crate::consensus::types::{log_id, vote, wire};
+use crate::proto::raft::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
+use crate::storage::{LedgerStore, LogStore};
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// A node responds in every state, so that the others can repair it or learn of a fork.
+    pub(crate) async fn on_inspect(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
+        let gate = &self.inner.gate;
+        // Either closes the gate, which is all that needs doing.
+        let _forked = request.fork.map(|fork| gate.record_fork(fork));
+        let _is_old_copy = gate.learn_marks(&request.mark);
+        if gate.phase() != Phase::Trusted {
+            if let Some(floor) = request.floor.filter(|floor| floor.nonce == gate.run.nonce) {
+                self.accept_floor(floor).await?;
+            }
+            if request.history_lost && gate.set_history_lost() {
+                tracing::error!(
+                    event = "history_lost",
+                    "no member has all entries that may have been acknowledged, so the cluster stays down: see `stampede recover`"
+                );
+            }
+        }
+        let applied = self.inner.ledger.meta().applied.map(|applied| applied.index);
+        let history = match request.history_index.min(applied) {
+            Some(index) => self.history_point(None, index).await,
+            None => None,
+        };
+        let may_discard = request.asks_to_discard && self.permit_rebuild(request.node_id).await;
+        // A node that is about to restart for a repair must not pass for a trusted one.
+        let state = gate.demanded_repair().is_none().then(|| self.node_state());
+        Ok(InspectResponse { state, mark: gate.mark_of(request.node_id), fork: gate.fork(), history, may_discard })
+    }
+
+    /// Saves a vote in the floor's term, through Raft, and only then opens the gate. The vote is for
+    /// this node, which does not campaign, so it rules out every other candidate of that term.
+    async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
+        let position = floor.position.ok_or_else(|| PeerError::Refused("the floor has no position".to_owned()))?;
+        if self.inner.log.term() < floor.term {
+            let mut own = VoteRequest::new(vote(floor.term, self.inner.settings.node_id, false), Some(log_id(u64::MAX, 0)));
+            // No leader's lease may prevent it.
+            own.leadership_transfer = true;
+            self.inner.raft.vote(own).await.map_err(|error| PeerError::Stopped(error.to_string()))?;
+        }
+        if self.inner.log.term() < floor.term {
+            return Err(PeerError::Refused("the floor's term is not saved yet".to_owned()));
+        }
+        self.inner.gate.set_floor(wire::log_id_of(&position));
+        Ok(())
+    }
+
+    pub(super) fn node_state(&self) -> NodeState {
+        let (gate, log, me) = (&self.inner.gate, &self.inner.log, self.inner.settings.node_id);
+        let phase = match gate.phase() {
+            Phase::Waiting => RepairPhase::Waiting,
+            Phase::CatchingUp(_) => RepairPhase::CatchingUp,
+            Phase::Trusted => RepairPhase::None,
+        };
+        let repair = gate.repair.as_ref().filter(|_| phase != RepairPhase::None);
+        let (committed, last) = log.committed_and_last();
+        let applied = self.inner.ledger.meta().applied.as_ref().map(wire::log_id_of);
+        let last = last.max(applied).as_ref().map(wire::position);
+        let terms = [log.term(), last.map_or(0, |last| last.term), repair.map_or(0, |repair| repair.term)];
+        let acknowledged = gate.marks().into_iter().map(|mark| mark.entries);
+        NodeState {
+            nonce: gate.run.nonce,
+            phase: phase.into(),
+            term: terms.into_iter().fold(0, u64::max),
+            leader_term: log.vote().filter(|vote| vote.committed).map_or(0, |vote| vote.leader_id.term),
+            last,
+            had_synced: repair.and_then(|repair| repair.synced),
+            committed_entries: acknowledged.fold(committed.max(applied).map_or(0, |at| at.index + 1), u64::max),
+            is_voter: self.voter_sets().iter().any(|voters| voters.contains(&me)),
+            leads: self.hears_a_majority(),
+            is_rebuilding: gate.is_rebuilding(),
+        }
+    }
+
+    pub(crate) fn repair_report(&self) -> RepairReport {
+        let (gate, history) = (&self.inner.gate, self.inner.log.store().integrity().repairs);
+        RepairReport { current: gate.current_repair(), history, fork: gate.fork() }
+    }
+}

@@ -1,0 +1,264 @@
+//! The gate in front of Raft: decides which messages a node may still act on.
+//!
+//! Every Raft RPC passes it, in both directions. It closes at once on evidence of an old copy or a
+//! fork; `node::repair` then makes the evidence durable.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use super::report::CurrentRepair;
+use crate::consensus::api::PeerError;
+use crate::consensus::types::LogId;
+use crate::planted::{self, DiskBug};
+use crate::proto::storage::{Fork, MemberMark, Repair, RepairCause};
+
+/// The identity of one run of a node.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Run {
+    pub(crate) node_id: u64,
+    /// Random, so that it differs even between two runs on copies of one disk.
+    pub(crate) nonce: u64,
+    /// See `Integrity::last_start`. Both are 0 if the store does not keep it.
+    pub(crate) start: u64,
+    pub(crate) previous_start: u64,
+}
+
+/// Tells whether this node's log or ledger has so many entries.
+pub(crate) type Holds = Box<dyn Fn(u64) -> bool + Send + Sync>;
+
+pub(crate) struct Gate {
+    pub(crate) run: Run,
+    /// The repair that this run began with. A run has at most one.
+    pub(crate) repair: Option<Repair>,
+    holds: Holds,
+    /// Closed once the peers have had their chance to object to this start.
+    starting: Semaphore,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Waiting,
+    /// The node has a floor: this position, and its saved vote.
+    CatchingUp(LogId),
+    Trusted,
+}
+
+struct State {
+    phase: Phase,
+    marks: BTreeMap<u64, MemberMark>,
+    /// The highest term of a leader's message that was passed to Raft.
+    leader_term: u64,
+    /// A repair that needs a restart.
+    next_repair: Option<(RepairCause, String)>,
+    /// A start of this node that a peer knows, and this directory does not.
+    forgotten_start: u64,
+    fork: Option<Fork>,
+    waits_for: Vec<u64>,
+    is_history_lost: bool,
+}
+
+fn refused(why: &str) -> Result<(), PeerError> {
+    Err(PeerError::Refused(why.to_owned()))
+}
+
+impl State {
+    /// Fails if this node takes no part in Raft. `bug` lets a waiting node do so.
+    fn check(&self, bug: DiskBug) -> Result<(), PeerError> {
+        match (&self.fork, &self.next_repair) {
+            (Some(_), _) => refused("the cluster's history has forked"),
+            (_, Some((_, detail))) => refused(detail),
+            _ if self.phase == Phase::Waiting && !bug.is_active() => refused("this node may have lost data, and is in repair"),
+            _ => Ok(()),
+        }
+    }
+
+    fn merge(&mut self, new: &MemberMark) {
+        let known = self.marks.entry(new.node_id).or_insert(*new);
+        (known.entries, known.start) = (known.entries.max(new.entries), known.start.max(new.start));
+    }
+}
+
+impl Gate {
+    pub(crate) fn new(run: Run, repair: Option<Repair>, fork: Option<Fork>, marks: Vec<MemberMark>, holds: Holds) -> Self {
+        let mut state = State {
+            phase: if repair.is_some() { Phase::Waiting } else { Phase::Trusted },
+            marks: marks.into_iter().map(|mark| (mark.node_id, mark)).collect(),
+            leader_term: 0,
+            next_repair: None,
+            forgotten_start: 0,
+            fork,
+            waits_for: Vec::new(),
+            is_history_lost: false,
+        };
+        state.merge(&MemberMark { node_id: run.node_id, entries: 0, start: run.start });
+        Self { run, repair, holds, starting: Semaphore::new(0), state: Mutex::new(state) }
+    }
+
+    /// Waits until the first inspection of the peers has ended.
+    pub(crate) async fn started(&self) {
+        // There are no permits, so this returns only when the semaphore is closed.
+        let _closed = self.starting.acquire().await;
+    }
+
+    pub(crate) fn end_start(&self) {
+        self.starting.close();
+    }
+
+    pub(crate) fn phase(&self) -> Phase {
+        self.state.lock().phase
+    }
+
+    /// Whether the node neither votes nor follows.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.state.lock().check(DiskBug::AcknowledgeWhileWaiting).is_err()
+    }
+
+    /// Whether the ledger was discarded, and is not rebuilt yet.
+    pub(crate) fn is_rebuilding(&self) -> bool {
+        let discards = |repair: &Repair| matches!(repair.cause(), RepairCause::Corruption | RepairCause::Divergence);
+        self.repair.as_ref().is_some_and(discards) && self.phase() != Phase::Trusted
+    }
+
+    /// Checks that this node may take entries or a snapshot from the leader of `term`. Returns the
+    /// highest term of any such leader.
+    pub(crate) fn check_follow(&self, term: u64) -> Result<u64, PeerError> {
+        let mut state = self.state.lock();
+        state.check(DiskBug::AcknowledgeWhileWaiting)?;
+        state.leader_term = state.leader_term.max(term);
+        Ok(state.leader_term)
+    }
+
+    /// Checks that this node may vote for a log that ends at `last`.
+    pub(crate) fn check_vote(&self, last: Option<LogId>) -> Result<(), PeerError> {
+        let state = self.state.lock();
+        state.check(DiskBug::VoteWhileWaiting)?;
+        match state.phase {
+            Phase::CatchingUp(floor) if last < Some(floor) && !DiskBug::VoteBelowFloor.is_active() => {
+                refused("the candidate may lack entries that this node has acknowledged and lost")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that this node may campaign and lead.
+    pub(crate) fn check_lead(&self) -> Result<(), PeerError> {
+        let state = self.state.lock();
+        state.check(DiskBug::CampaignInRepair)?;
+        if state.phase == Phase::Trusted || DiskBug::CampaignInRepair.is_active() {
+            return Ok(());
+        }
+        refused("this node is in repair")
+    }
+
+    /// Call it once the floor's term is saved.
+    pub(crate) fn set_floor(&self, position: LogId) {
+        let mut state = self.state.lock();
+        if state.phase != Phase::Trusted {
+            (state.phase, state.is_history_lost) = (Phase::CatchingUp(position), false);
+        }
+    }
+
+    pub(crate) fn finish_repair(&self) {
+        self.state.lock().phase = Phase::Trusted;
+    }
+
+    pub(crate) fn set_waits_for(&self, members: Vec<u64>) {
+        self.state.lock().waits_for = members;
+    }
+
+    /// Returns true if that is news.
+    pub(crate) fn set_history_lost(&self) -> bool {
+        !std::mem::replace(&mut self.state.lock().is_history_lost, true)
+    }
+
+    pub(crate) fn current_repair(&self) -> Option<CurrentRepair> {
+        let state = self.state.lock();
+        let repair = self.repair.as_ref().filter(|_| state.phase != Phase::Trusted)?;
+        Some(CurrentRepair {
+            cause: repair.cause(),
+            detail: repair.detail.clone(),
+            is_waiting: state.phase == Phase::Waiting,
+            waits_for: state.waits_for.clone(),
+            is_history_lost: state.is_history_lost,
+        })
+    }
+
+    /// Closes the gate until the node has restarted for a repair.
+    pub(crate) fn demand_repair(&self, cause: RepairCause, detail: String) -> PeerError {
+        PeerError::Stopped(self.state.lock().next_repair.get_or_insert((cause, detail)).1.clone())
+    }
+
+    /// The repair that was demanded, and a start that the next one must exceed.
+    pub(crate) fn demanded_repair(&self) -> Option<((RepairCause, String), u64)> {
+        let state = self.state.lock();
+        state.next_repair.clone().map(|repair| (repair, state.forgotten_start))
+    }
+
+    pub(crate) fn fork(&self) -> Option<Fork> {
+        self.state.lock().fork
+    }
+
+    /// Closes the gate permanently.
+    pub(crate) fn record_fork(&self, fork: Fork) -> Result<(), PeerError> {
+        if DiskBug::IgnoreFork.is_active() || planted::disables_repair() {
+            return Ok(());
+        }
+        self.state.lock().fork.get_or_insert(fork);
+        refused("the cluster's history has forked")
+    }
+
+    pub(crate) fn mark_of(&self, node_id: u64) -> Option<MemberMark> {
+        self.state.lock().marks.get(&node_id).copied()
+    }
+
+    pub(crate) fn marks(&self) -> Vec<MemberMark> {
+        self.state.lock().marks.values().copied().collect()
+    }
+
+    pub(crate) fn retain_marks(&self, is_member: impl Fn(u64) -> bool) {
+        self.state.lock().marks.retain(|node_id, _| is_member(*node_id));
+    }
+
+    /// Adds what this node knows first hand.
+    pub(crate) fn record_mark(&self, mark: &MemberMark) {
+        self.state.lock().merge(mark);
+    }
+
+    /// Adds a peer's marks.
+    ///
+    /// # Errors
+    /// This node's own mark shows that it runs on an old copy. The gate is closed then.
+    pub(crate) fn learn_marks<'a>(&self, marks: impl IntoIterator<Item = &'a MemberMark>) -> Result<(), PeerError> {
+        for mark in marks {
+            if let Some(lacks) = self.lacks(mark) {
+                self.state.lock().forgotten_start = mark.start;
+                let detail = format!("{lacks}: its data directory is an older copy, or its disk lost synced writes");
+                return Err(self.demand_repair(RepairCause::OldCopy, detail));
+            }
+            self.record_mark(mark);
+        }
+        Ok(())
+    }
+
+    fn lacks(&self, mark: &MemberMark) -> Option<String> {
+        let Run { node_id, start, previous_start, .. } = self.run;
+        if mark.node_id != node_id || DiskBug::IgnoreMemberMarks.is_active() || planted::disables_repair() {
+            return None;
+        }
+        // Before it installs a snapshot, openraft may truncate entries that this node had
+        // acknowledged. The node's own mark remembers them.
+        let own = self.mark_of(node_id).unwrap_or_default();
+        if self.phase() != Phase::Trusted {
+            None
+        } else if mark.entries > own.entries && !(self.holds)(mark.entries) {
+            Some(format!("this node acknowledged the log up to index {} but lacks that entry", mark.entries - 1))
+        } else {
+            // A run that began in repair has been caught up with all earlier ones.
+            let is_forgotten = self.repair.is_none() && start > 0 && mark.start > previous_start && mark.start != start;
+            is_forgotten.then(|| "a peer knows of a start of this node that it has no record of".to_owned())
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Floor of a cluster without a leader, derived from the states of all its members.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::planted::DiskBug;
+use crate::proto::raft::{NodeState, RepairPhase};
+use crate::storage::LogPosition;
+
+/// The states of the members at one instant.
+pub(crate) struct Survey<'a> {
+    pub(crate) me: u64,
+    pub(crate) states: &'a BTreeMap<u64, NodeState>,
+    /// The voters of the surveyor's effective and committed memberships.
+    pub(crate) voter_sets: &'a [BTreeSet<u64>],
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The term and the position of the floor.
+    Floor(u64, LogPosition),
+    HistoryLost,
+}
+
+fn rank(position: Option<LogPosition>) -> Option<(u64, u64)> {
+    position.map(LogPosition::rank)
+}
+
+impl Survey<'_> {
+    /// The last entries of the members that may hold the only copy of one, or win an election.
+    pub(crate) fn logs(&self) -> impl Iterator<Item = LogPosition> {
+        let is_voter = |node_id: &u64| self.voter_sets.iter().any(|voters| voters.contains(node_id));
+        self.states.iter().filter(move |(node_id, state)| state.is_voter || is_voter(node_id)).filter_map(|(_, it)| it.last)
+    }
+
+    /// Returns `None` if the verdict is another node's to give, or nothing needs one. `has_branches`
+    /// says that one of [`Self::logs`] is not in the surveyor's log.
+    pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
+        let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
+        let in_repair = || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
+        if in_repair().next().is_none() || self.logs().any(|last| last.rank() > own.rank()) {
+            return None;
+        }
+        // Unless the nodes in repair are a quorum, a trusted one has every committed entry.
+        let is_quorum = |voters: &BTreeSet<u64>| 2 * in_repair().filter(|(id, _)| voters.contains(id)).count() > voters.len();
+        // The entry with which a later leader committed another branch may be what was lost.
+        let may_have_more =
+            |state: &NodeState| rank(state.had_synced) > Some(own.rank()) || has_branches && state.leader_term > own.term;
+        let is_lost = self.states.values().any(|state| state.committed_entries > own.index + 1)
+            || self.voter_sets.iter().any(is_quorum) && in_repair().any(|(_, state)| may_have_more(state));
+        if is_lost && !DiskBug::IgnoreLostHistory.is_active() {
+            return Some(Verdict::HistoryLost);
+        }
+        Some(Verdict::Floor(self.states.values().map(|state| state.term).fold(own.term, u64::max), own))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(term: u64, index: u64) -> Option<LogPosition> {
+        Some(LogPosition { term, index })
+    }
+
+    fn trusted(term: u64, last: Option<LogPosition>) -> NodeState {
+        NodeState { term, last, is_voter: true, ..NodeState::default() }
+    }
+
+    fn waiting(term: u64, last: Option<LogPosition>) -> NodeState {
+        NodeState { phase: RepairPhase::Waiting.into(), ..trusted(term, last) }
+    }
+
+    /// The verdict of node 1. Nodes 1 to 3 are its voters.
+    fn verdict(states: &[NodeState], has_branches: bool) -> Option<Verdict> {
+        let states = (1..).zip(states.iter().copied()).collect();
+        Survey { me: 1, states: &states, voter_sets: &[[1, 2, 3].into()] }.verdict(has_branches)
+    }
+
+    fn floor(term: u64, position: Option<LogPosition>) -> Option<Verdict> {
+        position.map(|position| Verdict::Floor(term, position))
+    }
+
+    #[test]
+    fn only_the_most_up_to_date_voter_gives_a_floor() {
+        let (short, long) = (waiting(2, at(2, 5)), waiting(2, at(2, 9)));
+        assert_eq!(verdict(&[long, short, trusted(4, None)], false), floor(4, at(2, 9)));
+        assert_eq!(verdict(&[short, long, short], false), None);
+        assert_eq!(verdict(&[trusted(2, at(2, 9)); 3], false), None);
+    }
+
+    #[test]
+    fn learner_counts_with_its_term_and_with_its_log_once_it_sees_itself_as_a_voter() {
+        let (voter, promoted) = (waiting(2, at(2, 5)), trusted(3, at(2, 6)));
+        assert_eq!(verdict(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false), floor(3, at(2, 5)));
+        assert_eq!(verdict(&[voter, voter, voter, promoted], false), None);
+    }
+
+    #[test]
+    fn lost_entry_stops_the_repair_if_it_may_have_been_committed() {
+        let (sound, torn) = (trusted(2, at(2, 5)), waiting(2, at(2, 5)));
+        let had_more = NodeState { had_synced: at(2, 6), ..torn };
+        assert_eq!(verdict(&[sound, had_more, sound], false), floor(2, at(2, 5)));
+        assert_eq!(verdict(&[sound, had_more, torn], false), Some(Verdict::HistoryLost));
+        let knows = |committed_entries| NodeState { committed_entries, ..sound };
+        assert_eq!(verdict(&[sound, torn, knows(6)], false), floor(2, at(2, 5)));
+        assert_eq!(verdict(&[sound, torn, knows(7)], false), Some(Verdict::HistoryLost));
+    }
+
+    /// Figure 8 of the Raft paper: the leader of term 4 committed (2, 5) with an entry that is lost.
+    #[test]
+    fn branch_that_a_later_leader_may_have_committed_is_not_overwritten() {
+        let (best, follower) = (trusted(3, at(3, 5)), NodeState { leader_term: 4, ..waiting(4, at(2, 5)) });
+        assert_eq!(verdict(&[best, follower, follower], true), Some(Verdict::HistoryLost));
+        assert_eq!(verdict(&[best, follower, follower], false), floor(4, at(3, 5)));
+        assert_eq!(verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true), floor(4, at(3, 5)));
+    }
+}

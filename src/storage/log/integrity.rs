@@ -1,0 +1,173 @@
+//! The `INTEGRITY` file: a data directory's repairs and forks, and the rules for starting a repair.
+//!
+//! Evidence is saved here before any other file changes, so neither a crash nor a restart makes a
+//! node trust its data again.
+
+use std::path::{Path, PathBuf};
+
+use parking_lot::Mutex;
+
+use super::framing;
+use crate::domain::FeatureLevel;
+use crate::limits;
+use crate::proto::storage::{Integrity, LogMark, Repair, RepairCause};
+use crate::storage::codec::corrupt;
+use crate::storage::files::{read_file, replace_file};
+use crate::storage::{LogPosition, StorageError};
+
+pub(in crate::storage) const INTEGRITY: &str = "INTEGRITY";
+
+/// The section `repair` of the configuration. The default repairs nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RepairPolicy {
+    pub automatic: bool,
+    pub max_per_day: u64,
+    pub distrust_restarts: bool,
+}
+
+/// The reason why a node does not repair itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NoRepair {
+    #[error("its cluster's history has forked")]
+    Forked,
+    #[error("that needs feature level 2")]
+    LevelTooLow,
+    #[error("repair.automatic is off")]
+    TurnedOff,
+    #[error("it is the only voter")]
+    OnlyVoter,
+    #[error("its disk keeps failing: it has reached repair.max_per_day")]
+    TooOften,
+}
+
+impl RepairPolicy {
+    /// Checks that node `node_id`, whose directory is of `level`, may carry out the last repair in
+    /// `record`.
+    pub(crate) fn check(&self, record: &Integrity, node_id: u64, level: FeatureLevel) -> Result<(), NoRepair> {
+        let Some(repair) = record.unfinished().filter(|repair| !repair.confirmed) else { return Ok(()) };
+        let is_fault = |repair: &Repair| repair.cause() != RepairCause::TornWrite;
+        let is_recent = |other: &&Repair| repair.started_at_ms.abs_diff(other.started_at_ms) < limits::REPAIR_PERIOD_MS;
+        let faults = record.repairs.iter().filter(is_recent).filter(|other| is_fault(other)).count() as u64;
+        let voter_sets = record.membership.iter().flat_map(|applied| &applied.membership).flat_map(|it| &it.voter_sets);
+        let has_other_voters = voter_sets.flat_map(|set| &set.node_ids).any(|voter| *voter != node_id);
+        let obstacles = [
+            (record.fork.is_some(), NoRepair::Forked),
+            (level < FeatureLevel::TWO, NoRepair::LevelTooLow),
+            (!self.automatic, NoRepair::TurnedOff),
+            (is_fault(repair) && !has_other_voters, NoRepair::OnlyVoter),
+            (is_fault(repair) && faults > self.max_per_day, NoRepair::TooOften),
+        ];
+        obstacles.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, obstacle)| Err(obstacle))
+    }
+}
+
+impl Repair {
+    pub(crate) fn new(cause: RepairCause, detail: String, started_at_ms: u64) -> Self {
+        let must_set_aside = matches!(cause, RepairCause::Corruption | RepairCause::Divergence);
+        Self { cause: cause.into(), detail, started_at_ms, must_set_aside, ..Self::default() }
+    }
+
+    /// Adds to what the node is known to have synced.
+    pub(in crate::storage) fn had_synced(&mut self, term: u64, synced: Option<LogPosition>) {
+        self.term = self.term.max(term);
+        self.synced = [self.synced, synced].into_iter().flatten().max_by_key(|at| at.rank());
+    }
+
+    pub(in crate::storage) fn with_mark(mut self, mark: &LogMark) -> Self {
+        self.had_synced(mark.term, mark.synced);
+        self
+    }
+}
+
+impl Integrity {
+    pub(crate) fn unfinished(&self) -> Option<&Repair> {
+        self.repairs.last().filter(|repair| repair.finished_at_ms.is_none())
+    }
+
+    /// Adds a repair. It takes over what is left of an unfinished one.
+    pub(crate) fn begin(&mut self, mut repair: Repair) {
+        repair.number = self.repairs.last().map_or(1, |last| last.number + 1);
+        if let Some(earlier) = self.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none()) {
+            earlier.finished_at_ms = Some(repair.started_at_ms);
+            repair.had_synced(earlier.term, earlier.synced);
+            repair.must_set_aside |= earlier.must_set_aside;
+        }
+        self.repairs.push(repair);
+        self.repairs.drain(..self.repairs.len().saturating_sub(limits::REPAIRS_LISTED_MAX));
+    }
+}
+
+/// Returns the record of the data directory `dir`, which is empty if there is no file yet.
+///
+/// # Errors
+/// The file is unreadable or corrupt.
+pub(crate) fn read(dir: &Path) -> Result<Integrity, StorageError> {
+    let path = dir.join(INTEGRITY);
+    let Some(bytes) = read_file(&path)? else { return Ok(Integrity::default()) };
+    framing::decode(&bytes).ok_or_else(|| corrupt(&path.display().to_string(), "its checksum is wrong"))
+}
+
+#[derive(Debug)]
+pub(in crate::storage) struct IntegrityFile {
+    dir: PathBuf,
+    /// The contents on disk. Never locked during a write.
+    durable: Mutex<Integrity>,
+    /// Serialises updates.
+    writing: Mutex<()>,
+}
+
+impl IntegrityFile {
+    pub(in crate::storage) fn open(dir: &Path) -> Result<Self, StorageError> {
+        Ok(Self { dir: dir.to_owned(), durable: Mutex::new(read(dir)?), writing: Mutex::new(()) })
+    }
+
+    pub(in crate::storage) fn get(&self) -> Integrity {
+        self.durable.lock().clone()
+    }
+
+    /// Durably applies `change`. Blocks.
+    pub(in crate::storage) fn update(&self, change: impl FnOnce(&mut Integrity)) -> Result<(), StorageError> {
+        let _one_at_a_time = self.writing.lock();
+        let mut new = self.get();
+        change(&mut new);
+        replace_file(&self.dir, INTEGRITY, &framing::encode(&new), || ())?;
+        *self.durable.lock() = new;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::storage::{AppliedMembership, Membership, VoterSet};
+
+    const POLICY: RepairPolicy = RepairPolicy { automatic: true, max_per_day: 2, distrust_restarts: false };
+
+    fn after(voters: &[u64], repairs: &[(RepairCause, u64)]) -> Integrity {
+        let membership = Membership { voter_sets: vec![VoterSet { node_ids: voters.to_vec() }], nodes: Vec::new() };
+        let membership = Some(AppliedMembership { position: None, membership: Some(membership) });
+        let mut record = Integrity { membership, ..Integrity::default() };
+        repairs.iter().for_each(|(cause, hour)| record.begin(Repair::new(*cause, String::new(), hour * 3_600_000)));
+        record
+    }
+
+    #[test]
+    fn only_recent_faults_count_towards_the_limit() {
+        use RepairCause::{Corruption, LostWrites, OldCopy, TornWrite};
+        let check = |voters: &[u64], repairs: &[_]| POLICY.check(&after(voters, repairs), 1, FeatureLevel::TWO);
+        assert_eq!(check(&[1, 2], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 24)]), Err(NoRepair::TooOften));
+        assert_eq!(check(&[1, 2], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 25)]), Ok(()));
+        assert_eq!(check(&[1, 2], &[(TornWrite, 1), (TornWrite, 1), (OldCopy, 2), (Corruption, 3), (TornWrite, 4)]), Ok(()));
+        assert_eq!([LostWrites, TornWrite].map(|cause| check(&[1], &[(cause, 1)])), [Err(NoRepair::OnlyVoter), Ok(())]);
+    }
+
+    #[test]
+    fn repair_takes_over_the_evidence_of_an_unfinished_one() {
+        let synced = Some(LogPosition { term: 3, index: 9 });
+        let mut record = Integrity::default();
+        record.begin(Repair { term: 4, synced, ..Repair::new(RepairCause::Corruption, String::new(), 1) });
+        record.begin(Repair::new(RepairCause::TornWrite, String::new(), 2));
+        let last = record.unfinished().unwrap();
+        assert_eq!((last.number, last.term, last.synced, last.must_set_aside), (2, 4, synced, true));
+    }
+}

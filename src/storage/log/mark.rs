@@ -1,0 +1,161 @@
+//! The log's mark: a lower bound of its last entry and term, in a file of its own.
+//!
+//! A log that was truncated or zeroed looks intact, but ends before its mark. The file is
+//! overwritten in the page cache after each sync of the log, and a thread syncs it later. So no
+//! commit waits for the disk on its account, and only a power cut makes it lag.
+//!
+//! The mark also has the commit position, so that the log needs no unsynced writes, and what this
+//! node knows of the other members' disks.
+
+use std::fs::{File, OpenOptions};
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, OnceLock};
+use std::thread::JoinHandle;
+use std::time::Instant;
+
+use parking_lot::Mutex;
+
+use super::framing;
+use crate::limits;
+use crate::proto::storage::LogMark;
+use crate::storage::files::{io, read_file, replace_file};
+use crate::storage::{LogPosition, LogState, StorageError};
+
+pub(in crate::storage) const MARK: &str = "MARK";
+/// The file is padded to one sector, so that no later write changes its size.
+const FILE_BYTES: usize = 512;
+
+/// Returns the mark in the data directory `dir`, or `None` if it is missing or damaged.
+pub(in crate::storage) fn read(dir: &Path) -> Result<Option<LogMark>, StorageError> {
+    Ok(read_file(&dir.join(MARK))?.and_then(|bytes| framing::decode(&bytes)))
+}
+
+/// Durably replaces the mark of a log that is not open.
+pub(in crate::storage) fn replace(dir: &Path, mark: &LogMark) -> Result<(), StorageError> {
+    let mut bytes = framing::encode(mark);
+    bytes.resize(bytes.len().max(FILE_BYTES), 0);
+    replace_file(dir, MARK, &bytes, || ())
+}
+
+impl LogPosition {
+    /// The key by which Raft compares how up to date two logs are.
+    pub(crate) const fn rank(self) -> (u64, u64) {
+        (self.term, self.index)
+    }
+}
+
+impl LogMark {
+    /// Describes the synced data that `log` lacks, if it lacks any.
+    pub(in crate::storage) fn missing_from(&self, log: &LogState) -> Option<String> {
+        let show = |at: LogPosition| format!("entry {} of term {}", at.index, at.term);
+        let term = log.vote.map_or(0, |vote| vote.term);
+        match self.synced {
+            Some(synced) if log.last.map(LogPosition::rank) < Some(synced.rank()) => {
+                let end = log.last.map_or_else(|| "is empty".to_owned(), |last| format!("ends at {}", show(last)));
+                Some(format!("the log had synced {}, but now {end}", show(synced)))
+            }
+            _ if term < self.term => Some(format!("the log had synced a vote of term {}, but now has term {term}", self.term)),
+            _ => None,
+        }
+    }
+
+    /// The mark of an intact log in this state.
+    pub(in crate::storage) fn moved_to(self, log: &LogState) -> Self {
+        // After a loss, the entry at the commit position may be one that was replaced.
+        let committed = self.committed.filter(|_| self.missing_from(log).is_none());
+        let committed = [committed, log.committed].into_iter().flatten().max_by_key(|at| at.index);
+        let term = log.vote.map_or(0, |vote| vote.term);
+        Self { term, synced: log.last, committed, members: self.members, tail_dropped: false }
+    }
+}
+
+/// The mark of an open log. A log that is opened offline keeps it in memory only.
+pub(super) struct Mark {
+    /// Never locked during I/O, because consensus locks it too.
+    value: Mutex<LogMark>,
+    file: Option<MarkFile>,
+}
+
+struct MarkFile {
+    file: File,
+    /// The value that was written last, and whether it is synced. Locked during a write.
+    written: Mutex<(LogMark, bool)>,
+    /// A failure in the background, which the next write reports.
+    failure: OnceLock<StorageError>,
+}
+
+impl Mark {
+    pub(super) fn in_memory(value: LogMark) -> Self {
+        Self { value: Mutex::new(value), file: None }
+    }
+
+    /// Replaces the file in the data directory `dir`, and keeps it open.
+    pub(super) fn create(dir: &Path, value: LogMark) -> Result<Self, StorageError> {
+        replace(dir, &value)?;
+        let file = OpenOptions::new().write(true).open(dir.join(MARK)).map_err(io("open the log's mark"))?;
+        let file = MarkFile { file, written: Mutex::new((value.clone(), true)), failure: OnceLock::new() };
+        Ok(Self { value: Mutex::new(value), file: Some(file) })
+    }
+
+    /// Reads or changes the value in memory.
+    pub(super) fn with<T>(&self, access: impl FnOnce(&mut LogMark) -> T) -> T {
+        access(&mut self.value.lock())
+    }
+
+    /// Writes the value to the page cache, if it has changed.
+    pub(super) fn write(&self) -> Result<(), StorageError> {
+        let Some(MarkFile { file, written, failure }) = &self.file else { return Ok(()) };
+        let mut written = written.lock();
+        let value = self.value.lock().clone();
+        if value != written.0 {
+            file.write_all_at(&framing::encode(&value), 0).map_err(io("write the log's mark"))?;
+            *written = (value, false);
+        }
+        failure.get().cloned().map_or(Ok(()), Err)
+    }
+
+    /// Makes the value durable, even if another thread's sync of it is still in flight.
+    pub(super) fn sync(&self) -> Result<(), StorageError> {
+        self.write()?;
+        self.file.as_ref().map_or(Ok(()), |mark| mark.file.sync_data().map_err(io("sync the log's mark")))
+    }
+}
+
+/// The thread that syncs a mark. Dropping this stops it, after a last sync.
+pub(super) struct Syncer {
+    stop: Option<Sender<()>>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Syncer {
+    pub(super) fn start(mark: Arc<Mark>) -> Result<Self, StorageError> {
+        let (stop, stopped) = channel();
+        let run = move || {
+            let Some(MarkFile { written, failure, .. }) = &mark.file else { return };
+            let (mut synced_at, mut is_running) = (Instant::now(), true);
+            while is_running {
+                is_running = stopped.recv_timeout(limits::MARK_WRITE_INTERVAL) == Err(RecvTimeoutError::Timeout);
+                let mut result = mark.write();
+                let is_due = !is_running || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL >= limits::MARK_SYNC_INTERVAL;
+                if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().1, true) {
+                    (synced_at, result) = (Instant::now(), mark.sync());
+                }
+                if let Err(error) = result {
+                    return drop(failure.set(error));
+                }
+            }
+        };
+        let thread = std::thread::Builder::new().name("log-mark".to_owned()).spawn(run);
+        Ok(Self { stop: Some(stop), thread: Some(thread.map_err(io("start the thread of the log's mark"))?) })
+    }
+}
+
+impl Drop for Syncer {
+    fn drop(&mut self) {
+        drop(self.stop.take());
+        // A panic was already reported on the thread itself.
+        let _ = self.thread.take().map(JoinHandle::join);
+    }
+}

@@ -1,0 +1,95 @@
+//! Damaged files that automatic repairs keep, in `repairs/<number>/`.
+//!
+//! The bytes that were cut from the log are kept for the last few repairs, and whole stores only
+//! for the last one. The copies that `stampede repair log` makes are the operator's, and stay.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::limits;
+use crate::storage::data_dir::REPAIRS;
+use crate::storage::files::{create_dir_durably, io, list_dir, read_file, remove_dir, replace_file, sync_dir};
+use crate::storage::identity_file::NODE;
+use crate::storage::log::integrity::INTEGRITY;
+use crate::storage::log::mark::MARK;
+use crate::storage::log::recovery::BadTail;
+use crate::storage::{DiskStats, StorageError};
+
+const STORES: [&str; 3] = ["log", "ledger", "snapshots"];
+
+/// The folder of one repair.
+pub(super) struct KeptFiles {
+    data_dir: PathBuf,
+    dir: PathBuf,
+}
+
+impl KeptFiles {
+    pub(super) fn create(data_dir: &Path, number: u64) -> Result<Self, StorageError> {
+        let kept = Self { data_dir: data_dir.to_owned(), dir: data_dir.join(REPAIRS).join(number.to_string()) };
+        create_dir_durably(&kept.dir)?;
+        for earlier in kept.earlier()?.iter().rev().skip(limits::REPAIRS_KEPT_MAX - 1) {
+            remove_dir(earlier)?;
+        }
+        Ok(kept)
+    }
+
+    /// The folders of other repairs, oldest first.
+    fn earlier(&self) -> Result<Vec<PathBuf>, StorageError> {
+        let parent = self.data_dir.join(REPAIRS);
+        let mut numbers: Vec<u64> = list_dir(&parent)?.iter().filter_map(|name| name.parse().ok()).collect();
+        numbers.sort_unstable();
+        Ok(numbers.into_iter().map(|number| parent.join(number.to_string())).filter(|dir| *dir != self.dir).collect())
+    }
+
+    pub(super) fn save_tail(&self, tail: &BadTail) -> Result<(), StorageError> {
+        let name = format!("{}-{}.cut", tail.file.file_name().unwrap_or_default().display(), tail.offset);
+        replace_file(&self.dir, &name, &tail.bytes, || ())
+    }
+
+    /// Moves the stores here. With copies of the small files, offline commands can read the folder.
+    /// After a crash, the next call finishes the work.
+    pub(super) fn move_stores(&self) -> Result<(), StorageError> {
+        for earlier in self.earlier()? {
+            STORES.iter().try_for_each(|store| remove_dir(&earlier.join(store)))?;
+        }
+        for name in [INTEGRITY, MARK, NODE].into_iter().filter(|name| !self.dir.join(name).exists()) {
+            if let Some(bytes) = read_file(&self.data_dir.join(name))? {
+                replace_file(&self.dir, name, &bytes, || ())?;
+            }
+        }
+        for store in STORES {
+            let (from, to) = (self.data_dir.join(store), self.dir.join(store));
+            if to.exists() {
+                // The empty store of an interrupted attempt.
+                remove_dir(&from)?;
+            } else if from.exists() {
+                fs::rename(from, to).map_err(io("move a damaged store"))?;
+            }
+        }
+        sync_dir(&self.dir)?;
+        sync_dir(&self.data_dir)
+    }
+
+    /// Deletes the stores if the disk could not hold a new ledger beside them, with `spare_bytes`
+    /// left.
+    pub(super) fn make_room(&self, spare_bytes: u64) -> Result<(), StorageError> {
+        let needed_bytes = size_bytes(&self.dir.join("ledger")).saturating_add(spare_bytes);
+        if DiskStats::of(&self.data_dir)?.free_bytes >= needed_bytes {
+            return Ok(());
+        }
+        tracing::warn!(
+            event = "repair_files_dropped",
+            needed_bytes,
+            "the disk has no room for the damaged stores and new ones"
+        );
+        STORES.iter().try_for_each(|store| remove_dir(&self.dir.join(store)))
+    }
+}
+
+/// The size of all that can be read below `path`.
+fn size_bytes(path: &Path) -> u64 {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| size_bytes(&entry.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |file| file.len()),
+    }
+}
