@@ -108,6 +108,8 @@ KUBECTL ?= $(KUBERNETES_CLIENT)/bin/kubectl
 PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
+# Each removes a safeguard against disk faults, and fails a directed test. 29 is in the RocksDB ledger.
+DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: record-release fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
@@ -227,6 +229,10 @@ simulated-bugs: setup ## Check that the simulation detects every planted bug in 
 	done
 	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test --profile dev $(ALL),planted-bugs --test simulation \
 	  a_leader_whose_disk_stalls_steps_down || true; } | grep 'steps_down \.\.\. FAILED' && echo "as it must with planted bug 16"
+	@for bug in $(DISK_BUGS); do \
+	  { STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --profile dev $(ALL),planted-bugs --test simulation disk:: 2>/dev/null || true; } | \
+	    grep '^test disk::.* FAILED' && echo "as it must with planted bug $$bug" || { echo "planted bug $$bug was not found"; exit 1; }; \
+	done
 
 .PHONY: planted
 planted: setup

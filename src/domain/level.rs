@@ -16,7 +16,8 @@ impl FeatureLevel {
     /// rotation, fees, payment aliases, reversals, corrections, drill ledgers and stamping from an
     /// account.
     pub const ONE: Self = Self(1);
-    /// Not yet released, so every new command, field and rule belongs here. It has none so far.
+    /// Not yet released, so every new command, field and rule belongs here. Has automatic
+    /// repairs, whose records no older program would obey.
     pub(crate) const TWO: Self = Self(2);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::TWO;

@@ -91,7 +91,8 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
 
 #[test]
 fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
-    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let settings = ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0", "repair.automatic=false"];
+    let mut cluster = Cluster::running_with(&settings);
     let ended = loop {
         let leader = cluster.leader();
         let follower = cluster.nodes().into_iter().find(|node| Some(*node) != leader).unwrap();

@@ -10,7 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use stampede::consensus::{NodeStatus, Role};
 use stampede::domain::ledger::Edit;
 use stampede::domain::{Change, MemoryLedger, invariants};
+use stampede::planted;
+use stampede::proto::storage::{Repair, RepairCause};
 use stampede::storage::{CommittedEntry, EntryBody, LogPosition, StateDigest};
+use stampede::testing::RepairReport;
 
 use crate::world::{World, unix_ms};
 
@@ -149,6 +152,24 @@ impl Checks {
     pub fn ledger(&self, node_id: u64, ledger: &MemoryLedger) {
         for violation in invariants::violations(ledger) {
             self.world.violate("LedgerInvariant", format!("n{node_id}: {violation}"));
+        }
+    }
+
+    /// Notes that a node's disk has lost data, so that its vote and its snapshot may go back.
+    pub fn forget(&self, node_id: u64) {
+        let mut state = self.lock();
+        state.votes.remove(&node_id);
+        state.snapshots.remove(&node_id);
+    }
+
+    /// Checks that a node sees no fault that a random run does not inject.
+    pub fn repairs(&self, node_id: u64, report: &RepairReport) {
+        if let Some(fork) = report.fork {
+            self.world.violate("Forked", format!("n{node_id}: {fork:?}"));
+        }
+        let is_false = |repair: &&Repair| matches!(repair.cause(), RepairCause::OldCopy | RepairCause::Divergence);
+        if let Some(repair) = report.history.iter().find(is_false).filter(|_| planted::chosen().is_none()) {
+            self.world.violate("FalseRepair", format!("n{node_id}: {repair:?}"));
         }
     }
 

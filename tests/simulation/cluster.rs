@@ -1,4 +1,4 @@
-//! The simulated cluster: three nodes, their disks, and the faults that can be injected.
+//! The simulated cluster: three or five nodes, their disks, and the faults that can be injected.
 //!
 //! A crash disconnects the node, invalidates its disk handles, stops its tasks and keeps only
 //! durable state. A restart builds a new node from that state.
@@ -13,6 +13,7 @@ use openraft_rt_sim::SimRuntime;
 use stampede::consensus::{Node, NodeSettings, NodeStatus};
 use stampede::limits;
 use stampede::proto::storage::MemberNode;
+use stampede::testing::Repairs as _;
 
 use crate::checks::Checks;
 use crate::disk::SimLog;
@@ -23,9 +24,9 @@ use crate::world::{World, sleep, trace, unix_ms};
 
 pub type SimNode = Node<SimRuntime, SimLog, SimLedger, SimPeers>;
 
-/// The initial members.
+/// The initial members of a cluster of three.
 pub const NODES: [u64; 3] = [1, 2, 3];
-/// A spare node that can join later. Its id is the first that the log assigns.
+/// A spare node that can join those later. Its id is the first that the log assigns.
 pub const SPARE: u64 = 4;
 
 /// The product's default timing, so that the faults meet its real leases and timeouts.
@@ -68,20 +69,25 @@ impl Cluster {
         let checks = Checks::new(world.clone());
         let network = Network::new(world.clone(), swarm.network.clone());
         let machine = |node_id| Machine {
-            log: SimLog::new(world.clone(), node_id, swarm.disk.clone()),
+            log: SimLog::new(world.clone(), node_id, swarm.disk.clone(), swarm.repair),
             ledger: SimLedger::new(world.clone(), checks.clone(), node_id, swarm.disk.clone(), swarm.supported_level),
             power: Power::Off,
             clock_offset_ms: Arc::default(),
             disk_low: false,
         };
-        let machines = NODES.into_iter().chain([SPARE]).map(|node_id| (node_id, machine(node_id))).collect();
-        let members = Arc::new(Mutex::new(NODES.into()));
+        let machines = (1..=swarm.voters.max(SPARE)).map(|node_id| (node_id, machine(node_id))).collect();
+        let members = Arc::new(Mutex::new((1..=swarm.voters).collect()));
         Self { world, swarm, network, checks, machines: Arc::new(Mutex::new(machines)), members }
     }
 
     /// The nodes that are, or are about to be, members.
     pub fn members(&self) -> Vec<u64> {
         self.members.lock().expect("the lock is not poisoned").iter().copied().collect()
+    }
+
+    /// The initial members.
+    pub fn voters(&self) -> Vec<u64> {
+        (1..=self.swarm.voters).collect()
     }
 
     /// Allows an admitted node to start.
@@ -113,9 +119,9 @@ impl Cluster {
         }
     }
 
-    /// Starts a node, which is running when this returns.
+    /// Starts a node. It is running when this returns, unless it must wait to discard its stores.
     pub async fn start(&self, node_id: u64) {
-        let (log, ledger, clock_offset_ms) = {
+        {
             let is_member = self.members().contains(&node_id);
             let mut machines = self.lock();
             let machine = machines.get_mut(&node_id).expect("a machine of this cluster");
@@ -123,8 +129,21 @@ impl Cluster {
                 return;
             }
             machine.power = Power::Starting;
-            (machine.log.clone(), machine.ledger.clone(), machine.clock_offset_ms.clone())
-        };
+        }
+        if !self.log(node_id).must_set_aside() {
+            return self.start_consensus(node_id).await;
+        }
+        let (cluster, life) = (self.clone(), self.network.life(node_id));
+        SimRuntime::spawn(async move {
+            if cluster.network.life(node_id) == life && cluster.set_aside(node_id).await {
+                cluster.start_consensus(node_id).await;
+            }
+        });
+    }
+
+    async fn start_consensus(&self, node_id: u64) {
+        let (log, ledger, clock_offset_ms) =
+            (self.log(node_id), self.ledger(node_id), self.lock()[&node_id].clock_offset_ms.clone());
         let life = self.network.life(node_id);
         let clock = Arc::new(move || unix_ms().saturating_add_signed(clock_offset_ms.load(Ordering::Relaxed)));
         let peers = SimPeers::new(self.network.clone(), node_id);
@@ -157,17 +176,18 @@ impl Cluster {
 
     /// Starts all nodes and initialises the cluster.
     pub async fn initialize(&self) {
-        for node_id in NODES {
+        for node_id in self.voters() {
             self.start(node_id).await;
         }
+        SimRuntime::spawn(self.clone().supervise());
         let address = |node_id: u64, port: &str| format!("n{node_id}:{port}");
-        let members = NODES.map(|node_id| MemberNode {
+        let members = self.voters().into_iter().map(|node_id| MemberNode {
             node_id,
             peer_address: address(node_id, "peer"),
             client_address: address(node_id, "client"),
         });
         let (node, _) = self.node(NODES[0]).expect("it was just started");
-        if let Err(error) = node.initialize(members.to_vec()).await {
+        if let Err(error) = node.initialize(members.collect()).await {
             self.world.violate("StartFailed", format!("initialize: {error}"));
         }
         // Raises the level as `init` does. This races with the faults, which may leave the cluster
@@ -181,6 +201,7 @@ impl Cluster {
 
     /// Cuts a node's power, even while it is starting.
     pub fn crash(&self, node_id: u64) {
+        let sees_tears = self.swarm.sees_torn_writes && self.repairs_itself(node_id);
         let mut machines = self.lock();
         let machine = machines.get_mut(&node_id).expect("a machine of this cluster");
         let running = match std::mem::replace(&mut machine.power, Power::Off) {
@@ -196,7 +217,7 @@ impl Cluster {
         };
         trace!(self.world, "n{node_id} crashes");
         self.network.detach(node_id);
-        machine.log = machine.log.crash();
+        machine.log = machine.log.crash(sees_tears);
         machine.ledger = machine.ledger.crash();
         drop(machines);
         // Raft's tasks cannot be killed. Whatever they still do reaches neither disk nor network.
@@ -285,8 +306,11 @@ impl Cluster {
     /// Samples and checks every running node's status until the run ends.
     pub async fn sample(self) {
         while !self.world.is_violated() {
-            for (_, node, life) in self.running() {
+            for (node_id, node, life) in self.running() {
                 self.checks.status(life, &node.status());
+                if !self.swarm.disk.lies {
+                    self.checks.repairs(node_id, &node.repairs());
+                }
             }
             sleep(SAMPLE_EVERY).await;
         }

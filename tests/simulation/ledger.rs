@@ -57,6 +57,10 @@ struct State {
     pledged: FeatureLevel,
 }
 
+/// A ledger and its snapshot, as a copy of the disk has them. The default is empty.
+#[derive(Clone, Default)]
+pub struct LedgerCopy(SimSnapshot, Option<SimSnapshot>);
+
 /// One apply.
 struct Applied {
     changes: Vec<Change>,
@@ -160,6 +164,22 @@ impl SimLedger {
         state.recent.clear();
         state.incarnation += 1;
         Self { incarnation: state.incarnation, ..self.clone() }
+    }
+
+    pub fn copy(&self) -> LedgerCopy {
+        let state = self.lock();
+        LedgerCopy(state.now.clone(), state.snapshot.clone())
+    }
+
+    /// Replaces the ledger of a stopped node.
+    pub fn revert(&self, LedgerCopy(ledger, snapshot): LedgerCopy) {
+        let mut state = self.lock();
+        (state.flushed, state.now, state.snapshot) = (ledger.clone(), ledger, snapshot);
+    }
+
+    /// Allows this replica to differ from the others.
+    pub fn exempt_from_checks(&self) {
+        self.lock().is_changed = true;
     }
 
     /// Makes the ledger diverge silently, as if it had one more record.
@@ -325,6 +345,11 @@ impl LedgerStore for SimLedger {
         self.lock().recent.iter().copied().collect()
     }
 
+    async fn audit_record(&self, snapshot: Option<&SimSnapshot>, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+        let state = self.alive("reading an audit record")?;
+        Ok(snapshot.unwrap_or(&state.now).audit.get(index as usize).map(|record| record.to_vec()))
+    }
+
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, SimSnapshot), StorageError>> + Send {
         // Capture the state before the first await, so that it is the state at the time of the
         // call.
@@ -362,7 +387,9 @@ impl LedgerStore for SimLedger {
         let mut state = self.alive("installing a snapshot")?;
         trace!(self.world, "n{} installed snapshot {}", self.node_id, index(&snapshot.meta));
         self.world.count("snapshots installed");
-        self.checks.installed(self.node_id, index(&snapshot.meta), snapshot.meta.digest);
+        if !state.is_changed {
+            self.checks.installed(self.node_id, index(&snapshot.meta), snapshot.meta.digest);
+        }
         state.now = twins::installed(snapshot.clone());
         self.check_pledged(&state);
         state.flushed = state.now.clone();

@@ -1,7 +1,7 @@
-//! Deterministic simulation of a three-node cluster.
+//! Deterministic simulation of a cluster of three or five nodes.
 //!
 //! The production consensus layer and domain run on a virtual clock, over a simulated network and
-//! simulated disks that lose unsynced writes. `run.rs` defines a run, `swarm.rs` its faults, and
+//! simulated disks that lose unsynced writes, and synced ones. `run.rs` defines a run, `swarm.rs` its faults, and
 //! `checks.rs` and `oracle.rs` the invariants.
 //!
 //! To replay one seed, run the command below. Add `STAMPEDE_SIM_TRACE=file` for the whole trace.

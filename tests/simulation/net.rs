@@ -17,11 +17,12 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 use prost::Message;
 use stampede::consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
 use stampede::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse, LevelRequest, LevelResponse,
+    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use stampede::storage::Vote;
+use stampede::testing::Repairs as _;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::cluster::SimNode;
@@ -418,6 +419,10 @@ impl PeerLink for SimLink {
     }
     async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
         self.call("digest", request, within, move |node, request| async move { node.on_digest(request, within).await }).await
+    }
+
+    async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
+        self.call("inspect", request, within, move |node, request| async move { node.inspected(request).await }).await
     }
 
     async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {

@@ -11,6 +11,7 @@ use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede::domain::Command;
 use stampede::domain::OrderId;
+use stampede::testing::Repairs as _;
 
 use crate::cluster::Cluster;
 use crate::members;
@@ -165,8 +166,9 @@ fn answered(answers: &[crate::oracle::Answer]) -> bool {
 
 fn is_over(cluster: &Cluster, deadline: Duration, name: &'static str, node_id: u64) -> bool {
     let is_over = elapsed() > deadline;
+    let states = || cluster.running().iter().map(|(_, node, _)| (node.status(), node.repairs().current)).collect::<Vec<_>>();
     if is_over {
-        cluster.world.violate(name, format!("n{node_id}, {:?} after the heal: {:#?}", CONVERGES_WITHIN, cluster.statuses()));
+        cluster.world.violate(name, format!("n{node_id}, {:?} after the heal: {:#?}", CONVERGES_WITHIN, states()));
     }
     is_over
 }
@@ -175,6 +177,7 @@ fn has_converged(cluster: &Cluster) -> bool {
     let statuses = cluster.statuses();
     let first = &statuses[0];
     statuses.len() == cluster.members().len()
+        && cluster.running().iter().all(|(_, node, _)| node.repairs().current.is_none())
         && statuses.iter().all(|status| {
             status.leader.is_some()
                 && !status.refuses_new_orders

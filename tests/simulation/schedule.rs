@@ -1,7 +1,7 @@
 //! The fault schedule of one run, drawn from the seed. Faults start one after another and can
 //! overlap.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
@@ -10,6 +10,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use crate::cluster::Cluster;
+use crate::disk::losses::{DiskCopy, Evidence};
 use crate::net::{Cut, Direction};
 use crate::swarm::FaultKind;
 use crate::world::{RngStream, elapsed, sleep};
@@ -26,21 +27,28 @@ const REFUSED_PPM: u32 = 300_000;
 /// Maximum clock jump in either direction, in milliseconds: an hour, which exceeds every payment
 /// window here.
 const CLOCK_JUMP_MS: i64 = 3_600_000;
+/// Most writes that a lost tail has. Usually it has a few.
+const LOST_WRITES_MAX: [usize; 3] = [3, 30, 1_000];
 /// Timeout of an operator's snapshot or leadership transfer.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Injects faults until `until`.
 pub async fn inject_faults(cluster: Cluster, until: Duration) {
     let schedule = cluster.swarm.schedule.clone();
+    let mut copies = BTreeMap::new();
     while elapsed() < until && !cluster.world.is_violated() {
         sleep(cluster.world.micros(RngStream::Schedule, schedule.pause)).await;
         let kind = cluster.world.draw(RngStream::Schedule, |rng| schedule.kinds.choose(rng).copied());
         let Some(kind) = kind else { return };
-        inject(&cluster, kind);
+        inject(&cluster, kind, &copies);
+        if schedule.kinds.contains(&FaultKind::RevertDisk) {
+            let node_id = pick(&cluster, &cluster.members());
+            copies.insert(node_id, cluster.copy_disk(node_id));
+        }
     }
 }
 
-fn inject(cluster: &Cluster, kind: FaultKind) {
+fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) {
     let members = cluster.members();
     let anyone = pick(cluster, &members);
     let leader = cluster.leader().unwrap_or(anyone);
@@ -80,11 +88,41 @@ fn inject(cluster: &Cluster, kind: FaultKind) {
                 .draw(RngStream::Schedule, |rng| members.iter().copied().filter(|_| rng.random_bool(0.6)).collect());
             make_disks_low(cluster, low);
         }
+        FaultKind::LoseTail | FaultKind::RevertDisk => {
+            let is_two = cluster.world.chance(RngStream::Schedule, 300_000);
+            for node_id in [anyone, follower].into_iter().take(1 + usize::from(is_two)) {
+                lose_data(cluster, node_id, copies.get(&node_id).filter(|_| kind == FaultKind::RevertDisk));
+            }
+        }
+        FaultKind::CorruptLedger => {
+            // With two at once, three nodes would wait for an operator.
+            if cluster.repairs_itself(anyone) && members.iter().all(|node_id| cluster.log(*node_id).is_repaired()) {
+                crash(cluster, &[anyone]);
+                cluster.corrupt(anyone);
+            }
+        }
         FaultKind::JumpClock => {
             let offset_ms = cluster.world.draw(RngStream::Schedule, |rng| rng.random_range(-CLOCK_JUMP_MS..=CLOCK_JUMP_MS));
             cluster.world.count("clock jumps");
             cluster.set_clock(cluster.swarm.schedule.wrong_clock, offset_ms);
         }
+    }
+}
+
+/// Crashes a node, and reverts it to `copy`, or else takes the end of its log.
+fn lose_data(cluster: &Cluster, node_id: u64, copy: Option<&DiskCopy>) {
+    crash(cluster, &[node_id]);
+    if !cluster.has_witness(node_id) {
+        return;
+    }
+    if let Some(copy) = copy {
+        cluster.revert_disk(node_id, copy.clone());
+    } else if cluster.repairs_itself(node_id) {
+        let (lost, evidence) = cluster.world.draw(RngStream::Schedule, |rng| {
+            let most = *LOST_WRITES_MAX.choose(rng).unwrap();
+            (rng.random_range(1..=most), *[Evidence::Mark, Evidence::BadTail].choose(rng).unwrap())
+        });
+        cluster.lose_tail(node_id, cluster.log(node_id).writes().saturating_sub(lost), evidence);
     }
 }
 

@@ -86,7 +86,7 @@ fn tally(reports: &[Report]) -> String {
 /// Bugs 1, 4, 7, 8 and 13 are in consensus, and 9 is in the domain. Bugs 2, 3, 10, 14 and 15 are in
 /// the RocksDB ledger and 5 and 6 in the RocksDB log, with copies in `ledger.rs` and `disk.rs`. Bugs
 /// 11 and 12 are in transport, which is not simulated; the drill finds them. Bug 16 is found by
-/// `a_leader_whose_disk_stalls_steps_down`.
+/// `a_leader_whose_disk_stalls_steps_down`, and those from 19 on by the tests in `disk/`.
 fn found_by(bug: u8) -> Option<&'static [&'static str]> {
     Some(match bug {
         1 => &["AcknowledgedLost", "AnswerChanged", "DuplicateSerial"],
@@ -120,7 +120,11 @@ fn the_planted_bug_is_found_by_name() {
 }
 
 /// Events that must occur at least once over all seeds, or the test fails.
-const COVERED: [&str; 29] = [
+const COVERED: [&str; 33] = [
+    "tails lost",
+    "torn writes",
+    "disks reverted",
+    "stores discarded",
     "crashes",
     "clock jumps",
     "crashes while starting",

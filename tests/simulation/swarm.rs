@@ -9,6 +9,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use stampede::consensus::{LogBudget, Safeguard};
 use stampede::domain::FeatureLevel;
+use stampede::planted;
+use stampede::testing::RepairPolicy;
 
 use crate::cluster::NODES;
 use crate::world::{RngStream, World};
@@ -92,10 +94,24 @@ pub enum FaultKind {
     JumpClock,
     /// Some disks fall below their free-space floor for a while.
     LowDisks,
+    /// One or two nodes crash, and lose the synced end of their logs.
+    LoseTail,
+    /// One or two nodes crash, and start on earlier copies of their disks.
+    RevertDisk,
+    /// A node crashes, and finds its ledger corrupt.
+    CorruptLedger,
 }
+
+/// The product's default, but for the limit, which only the operations layer enforces.
+pub const REPAIRS: RepairPolicy = RepairPolicy { automatic: true, max_per_day: u64::MAX, distrust_restarts: false };
 
 #[derive(Debug, Clone)]
 pub struct Swarm {
+    /// Three or five.
+    pub voters: u64,
+    pub repair: RepairPolicy,
+    /// A torn write leaves a bad tail, and not just a shorter log.
+    pub sees_torn_writes: bool,
     pub disk: DiskFaults,
     pub network: NetworkFaults,
     pub schedule: Schedule,
@@ -127,6 +143,31 @@ const DURATION: Duration = Duration::from_secs(6);
 
 impl Swarm {
     pub fn draw(world: &World) -> Self {
+        let mut swarm = Self::with_honest_disks(world);
+        // The other planted bugs are found in runs where no repair can hide them.
+        if planted::chosen().is_some() {
+            return swarm;
+        }
+        let on = |chance| world.draw(RngStream::Swarm, |rng| rng.random_bool(chance));
+        swarm.repair = REPAIRS;
+        if swarm.replaces.is_none() && on(0.5) {
+            swarm.voters = 5;
+        }
+        // A corrupt node waits for a leader, and without one the others' repairs wait for it.
+        if on(0.2) {
+            swarm.schedule.kinds.push(FaultKind::CorruptLedger);
+            return swarm;
+        }
+        swarm.sees_torn_writes = true;
+        swarm.schedule.kinds.push(FaultKind::LoseTail);
+        if on(0.4) {
+            swarm.repair.distrust_restarts = true;
+            swarm.schedule.kinds.push(FaultKind::RevertDisk);
+        }
+        swarm
+    }
+
+    fn with_honest_disks(world: &World) -> Self {
         let mut swarm = Self::drawn(world);
         // Drawn last, so that they do not shift the draws above for existing seeds.
         swarm.schedule.wrong_clock = world.draw(RngStream::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
@@ -181,6 +222,9 @@ impl Swarm {
             }
             let calm = rng.random_range(100_000..900_000);
             Self {
+                voters: 3,
+                repair: RepairPolicy::default(),
+                sees_torn_writes: false,
                 disk,
                 network,
                 schedule: Schedule {
@@ -209,7 +253,7 @@ impl Swarm {
     /// Leaders are killed under load, before their slow syncs finish, and restart before any
     /// follower times out.
     pub fn fast_leader_restarts(world: &World) -> Self {
-        let mut swarm = Self::draw(world);
+        let mut swarm = Self::with_honest_disks(world);
         swarm.disk = DiskFaults { sync: (2_000, 12_000), stall_chance: 0, torn_chance: 0, ..swarm.disk };
         swarm.network = swarm.network.calm();
         swarm.schedule = Schedule {
@@ -225,7 +269,7 @@ impl Swarm {
 
     /// No random faults, for directed tests.
     pub fn calm(world: &World) -> Self {
-        let mut swarm = Self::draw(world);
+        let mut swarm = Self::with_honest_disks(world);
         swarm.disk = DiskFaults { torn_chance: 0, ledger_flush_chance: 0, ..swarm.disk.calm() };
         swarm.network = swarm.network.calm();
         swarm.schedule.kinds.clear();
@@ -236,7 +280,7 @@ impl Swarm {
 
     /// All nodes repeatedly lose power at the same time.
     pub fn power_cuts(world: &World) -> Self {
-        let mut swarm = Self::draw(world);
+        let mut swarm = Self::with_honest_disks(world);
         swarm.schedule = Schedule {
             kinds: vec![FaultKind::CrashAll],
             pause: (300_000, 900_000),

@@ -6,9 +6,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use prost::Message as _;
 use serde_json::{Value, json};
-use stampede::storage::log::LAST_WRITE;
-use stampede::storage::{DataDir, LogState, LogWrite, RocksLog, StorageError, Vote};
+use stampede::proto::storage::LogEntry;
+use stampede::proto::storage::log_entry::Payload;
+use stampede::storage::log::{LAST_WRITE, LogRepair};
+use stampede::storage::{DataDir, LogPosition, LogRecord, LogState, LogWrite, RocksLog, StorageError, Vote};
 
 use crate::support::{append, files_with, flip, position, write};
 
@@ -126,6 +129,33 @@ fn last_write_with_a_zeroed_page_stops_the_log_until_it_is_cut() {
         assert!([fs::read(&node.wal).unwrap(), copy].concat() == damaged, "every byte is kept");
         let state = node.open().unwrap();
         assert_eq!((state.last, state.vote), (Some(position(9)), Some(VOTE)));
+    }
+}
+
+/// An entry whose record has about `bytes`.
+fn padded(index: u64, bytes: usize) -> LogWrite {
+    let payload = Some(Payload::Commands(vec![0x5a; bytes].into()));
+    let bytes = LogEntry { position: Some(LogPosition { term: 1, index }), payload }.encode_to_vec().into();
+    LogWrite::Append(vec![LogRecord { index, bytes }])
+}
+
+/// The last write begins at every offset around the end of a page, so that its header is split in
+/// every way. A commit position precedes it, which must not be a second unsynced write.
+#[test]
+fn any_page_of_an_unsynced_write_can_be_lost() {
+    let with_first = |bytes| {
+        let committed = LogWrite::SaveCommitted(Some(LogPosition { term: 1, index: 0 }));
+        Stopped::after([padded(0, bytes), committed, padded(1, 2 * PAGE)])
+    };
+    let overhead = with_first(1_000).starts[2] - 1_000;
+    for start in PAGE - 12..=PAGE + 1 {
+        for page in start / PAGE..=3 {
+            let node = with_first(start - overhead);
+            assert_eq!(node.starts[1..], [start; 2]);
+            node.zero(start.max(page * PAGE)..node.len().min((page + 1) * PAGE));
+            LogRepair::examine(node.dir.path()).and_then(|repair| repair.cut()).unwrap();
+            assert_eq!(node.open().unwrap().last.unwrap().index, 0, "page {page} of a write from {start}");
+        }
     }
 }
 

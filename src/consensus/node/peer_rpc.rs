@@ -90,10 +90,11 @@ where
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
                     heard.record(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
-                let declines_to_lead = draining.is_local_draining() || is_in_repair && gate.phase() != Phase::Trusted;
+                let in_repair = is_in_repair && gate.phase() != Phase::Trusted;
+                let declines_to_lead = draining.is_local_draining() || in_repair;
                 let response =
                     wire::append_result_to_wire(&result, time.local_ms(), low_disks.is_local_low(), declines_to_lead);
-                Ok(AppendResponse { start: gate.run.start, ..response })
+                Ok(AppendResponse { start: gate.run.start, in_repair, ..response })
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });

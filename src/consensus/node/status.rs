@@ -142,7 +142,7 @@ where
     }
 
     /// On the leader: the number of other voters that have not responded within the maximum
-    /// election timeout.
+    /// election timeout, or are in repair.
     #[must_use]
     pub fn unheard_voters(&self) -> usize {
         let metrics = self.inner.raft.metrics();
@@ -152,7 +152,8 @@ where
         }
         let within = self.inner.settings.election_timeout_max;
         let is_heard = |voter: &u64| *voter == self.inner.settings.node_id || has_recent_ack(&metrics, *voter, within);
-        metrics.membership_config.membership().voter_ids().filter(|voter| !is_heard(voter)).count()
+        let is_missing = |voter: &u64| !is_heard(voter) || self.inner.gate.is_follower_in_repair(*voter);
+        metrics.membership_config.membership().voter_ids().filter(is_missing).count()
     }
 }
 

@@ -44,7 +44,6 @@ use crate::consensus::types::wire;
 use crate::consensus::types::{LogId, Member, Snapshot, TypeConfig, Vote};
 use crate::limits;
 use crate::proto::raft::{self, AppendResponse};
-use crate::proto::storage::MemberMark;
 
 /// One link per member, created on first use and dropped when the member is removed or moves.
 pub(crate) struct Links<P: Peers> {
@@ -298,7 +297,7 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
                 if let Ok(response) = response {
                     heard.record_response(target, response.clock_ms, response.disk_low);
                     heard.draining.record_peer(target, response.draining);
-                    heard.gate.record_mark(&MemberMark { node_id: target, entries: 0, start: response.start });
+                    heard.gate.record_follower(target, response.start, response.in_repair);
                 }
             };
             Ok(responses.inspect(hear).map(append_result).boxed())

@@ -3,7 +3,7 @@
 //! Every Raft RPC passes it, in both directions. It closes at once on evidence of an old copy or a
 //! fork; `node::repair` then makes the evidence durable.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -49,6 +49,8 @@ pub(crate) enum Phase {
 struct State {
     phase: Phase,
     marks: BTreeMap<u64, MemberMark>,
+    /// On the leader: the followers that are catching up, as they last reported.
+    followers_in_repair: BTreeSet<u64>,
     /// The highest term of a leader's message that was passed to Raft.
     leader_term: u64,
     /// A repair that needs a restart.
@@ -86,6 +88,7 @@ impl Gate {
         let mut state = State {
             phase: if repair.is_some() { Phase::Waiting } else { Phase::Trusted },
             marks: marks.into_iter().map(|mark| (mark.node_id, mark)).collect(),
+            followers_in_repair: BTreeSet::new(),
             leader_term: 0,
             next_repair: None,
             forgotten_start: 0,
@@ -225,6 +228,19 @@ impl Gate {
     /// Adds what this node knows first hand.
     pub(crate) fn record_mark(&self, mark: &MemberMark) {
         self.state.lock().merge(mark);
+    }
+
+    pub(crate) fn record_follower(&self, node_id: u64, start: u64, is_in_repair: bool) {
+        let mut state = self.state.lock();
+        state.merge(&MemberMark { node_id, entries: 0, start });
+        let _changed = match is_in_repair {
+            true => state.followers_in_repair.insert(node_id),
+            false => state.followers_in_repair.remove(&node_id),
+        };
+    }
+
+    pub(crate) fn is_follower_in_repair(&self, node_id: u64) -> bool {
+        self.state.lock().followers_in_repair.contains(&node_id)
     }
 
     /// Adds a peer's marks.

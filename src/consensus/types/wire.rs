@@ -157,7 +157,7 @@ pub(crate) fn append_result_to_wire<RT: AsyncRuntime>(
         Err(StreamAppendError::Conflict(expected)) => Wire::Conflict(raft::Conflict { expected: Some(position(expected)) }),
         Err(StreamAppendError::HigherVote(vote)) => Wire::HigherVote(vote_to_wire(vote)),
     };
-    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining, start: 0 }
+    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining, start: 0, in_repair: false }
 }
 
 pub(crate) fn append_result_from_wire<RT: AsyncRuntime>(

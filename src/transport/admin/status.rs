@@ -2,13 +2,12 @@
 
 use std::time::Instant;
 
-use crate::consensus::repair::report::{CurrentRepair, RepairReport};
+use crate::consensus::repair::report::RepairReport;
 use crate::consensus::{Consistency, MemberStatus, NodeStatus, Role};
 use crate::domain::LedgerView;
 use crate::domain::{DrillId, Totals};
 use crate::limits;
 use crate::proto::admin;
-use crate::proto::storage::{Fork, Repair};
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{LogPosition, RocksView};
 use crate::transport::handler::Handler;
@@ -40,9 +39,9 @@ pub(crate) async fn status(
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
     let RepairReport { current, history, fork } = handler.node().repair_report();
     admin::GetStatusResponse {
-        repair: current.map(repair_status),
-        repairs: history.into_iter().map(repair).collect(),
-        fork: fork.map(|Fork { node_id, other_node_id, log_index }| admin::Fork { node_id, other_node_id, log_index }),
+        repair: current.as_ref().map(wire::repairs::status),
+        repairs: history.iter().map(wire::repairs::repair).collect(),
+        fork: fork.as_ref().map(wire::repairs::fork),
         cluster_id: identity.cluster_id.clone(),
         cluster_name: identity.cluster_name.clone(),
         node_id: status.node_id,
@@ -73,27 +72,6 @@ pub(crate) async fn status(
         drill_id: handler.drill().map_or(0, DrillId::get),
         real_totals: handler.drill().and(real_totals),
         ..admin::GetStatusResponse::default()
-    }
-}
-
-fn repair_status(repair: CurrentRepair) -> admin::RepairStatus {
-    admin::RepairStatus {
-        state: if repair.is_waiting { "waiting" } else { "catching_up" }.to_owned(),
-        cause: repair.cause.name().to_owned(),
-        detail: repair.detail,
-        waits_for: repair.waits_for,
-        history_lost: repair.is_history_lost,
-    }
-}
-
-fn repair(repair: Repair) -> admin::Repair {
-    let time = |unix_ms: u64| i64::try_from(unix_ms).unwrap_or(i64::MAX);
-    admin::Repair {
-        number: repair.number,
-        cause: repair.cause().name().to_owned(),
-        started_at_ms: time(repair.started_at_ms),
-        finished_at_ms: repair.finished_at_ms.map_or(0, time),
-        detail: repair.detail,
     }
 }
 

@@ -19,7 +19,7 @@ fn alone(settings: &[&str]) -> Cluster {
     cluster
 }
 
-fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
+pub(super) fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
     place_orders(cluster.client_address(node), orders);
     until("the log is purged", || cluster.metric(node, "stampede_raft_purged_index") > Some(orders - 100));
 }

@@ -30,7 +30,7 @@ fn failing_checks(cluster: &Cluster, node: u64) -> Vec<String> {
 
 #[test]
 fn diverged_node_is_identified_and_stops_serving() {
-    let mut cluster = Cluster::running();
+    let mut cluster = Cluster::running_with(&["repair.automatic=false"]);
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
     let leader = cluster.until_leader();

@@ -1,11 +1,14 @@
-//! Tests of catch-up by snapshot, corruption, divergence, full or wrong disks, and wrong clocks.
+//! Tests of catch-up by snapshot, corruption, divergence, repairs, faulty disks and wrong clocks.
 
 mod catch_up;
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;
 mod corruption;
+mod damage;
 #[cfg(target_os = "linux")]
 mod disk_floor;
 mod divergence;
+mod lost_data;
+mod rebuilds;
 mod torn_log;
 mod wrong_disks;

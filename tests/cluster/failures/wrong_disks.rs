@@ -1,20 +1,9 @@
-//! Tests that a node refuses a wiped, copied, stale or foreign disk, and reports what to do.
+//! Tests that a node refuses a wiped, copied or foreign disk, and reports what to do.
 
 use std::fs;
-use std::path::Path;
 
+use super::damage::copy;
 use crate::harness::{Cluster, until};
-
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        match entry.file_type().unwrap().is_dir() {
-            true => copy(&entry.path(), &to.join(entry.file_name())),
-            false => drop(fs::copy(entry.path(), to.join(entry.file_name())).unwrap()),
-        }
-    }
-}
 
 fn a_follower(cluster: &Cluster) -> u64 {
     let leader = cluster.until_leader();
@@ -84,36 +73,6 @@ fn copied_disk_is_refused_at_any_address() {
     assert!(cluster.log(other).contains(&message), "{}", cluster.log(other));
     assert!(cluster.log(other).contains("stampede member add"));
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
-}
-
-#[test]
-fn follower_on_stale_disk_copy_exits_and_cluster_continues() {
-    // Only the leader that received its later acknowledgements can detect this, so prevent spurious
-    // elections.
-    let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
-    let (node, backup) = (a_follower(&cluster), cluster.data_dir(9));
-    let sells = |cluster: &Cluster| cluster.stampede(&["order", "place", "--series", "CPN"]).status.success();
-    until("all hold the same", || cluster.same_digest());
-    cluster.kill(node);
-    copy(&cluster.data_dir(node), &backup);
-    cluster.start(node);
-    cluster.until_started(node);
-
-    // Without the other follower, what is sold was acknowledged by this one.
-    let leader = cluster.until_leader();
-    let other = cluster.nodes().into_iter().find(|other| ![node, leader].contains(other)).unwrap();
-    cluster.kill(other);
-    until("an order is placed", || sells(&cluster));
-    cluster.start(other);
-    cluster.until_started(other);
-
-    cluster.kill(node);
-    fs::remove_dir_all(cluster.data_dir(node)).unwrap();
-    fs::rename(backup, cluster.data_dir(node)).unwrap();
-    cluster.start(node);
-    assert_eq!(cluster.wait(node).code(), Some(22), "{}", cluster.log(node));
-    assert!(cluster.log(node).contains("is an older copy"), "{}", cluster.log(node));
-    until("an order is placed", || sells(&cluster));
 }
 
 #[test]

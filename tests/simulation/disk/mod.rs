@@ -2,7 +2,11 @@
 //!
 //! The disk outlives the node; a [`SimLog`] is one incarnation's handle to it. The handle of a dead
 //! incarnation is inert: its writes vanish and its callbacks are dropped uncalled, as in a killed
-//! process.
+//! process. `losses` takes synced data from it.
+
+mod forks;
+pub mod losses;
+mod repairs;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -13,8 +17,9 @@ use openraft_rt_sim::SimRuntime;
 use prost::Message;
 use rand::RngExt;
 use stampede::planted::Bug;
-use stampede::proto::storage::LogEntry;
+use stampede::proto::storage::{Integrity, LogEntry, MemberMark, RepairCause};
 use stampede::storage::{LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback};
+use stampede::testing::RepairPolicy;
 
 use crate::swarm::DiskFaults;
 use crate::world::{RngStream, World, sleep, trace};
@@ -40,20 +45,16 @@ struct Durable {
 }
 
 impl Durable {
-    fn write(&mut self, write: LogWrite) {
+    fn write(&mut self, write: &LogWrite) {
         match write {
-            LogWrite::Append(records) => {
-                for record in records {
-                    self.records.insert(record.index, record);
-                }
-            }
-            LogWrite::Truncate { from_index } => drop(self.records.split_off(&from_index)),
+            LogWrite::Append(records) => self.records.extend(records.iter().map(|record| (record.index, record.clone()))),
+            LogWrite::Truncate { from_index } => drop(self.records.split_off(from_index)),
             LogWrite::Purge { through } => {
                 self.records = self.records.split_off(&(through.index + 1));
-                self.purged = Some(through);
+                self.purged = Some(*through);
             }
-            LogWrite::SaveVote(vote) => self.vote_before = self.vote.replace(vote),
-            LogWrite::SaveCommitted(committed) => self.committed = committed,
+            LogWrite::SaveVote(vote) => self.vote_before = self.vote.replace(*vote),
+            LogWrite::SaveCommitted(committed) => self.committed = *committed,
         }
     }
 
@@ -79,8 +80,25 @@ fn position_of(record: &LogRecord) -> Option<LogPosition> {
     LogEntry::decode(record.bytes.clone()).expect("only whole entries are written").position
 }
 
-struct Disk {
+/// All that is on the disk.
+#[derive(Clone, Default)]
+struct Stored {
     durable: Durable,
+    /// The writes that led to `durable`.
+    journal: Vec<Arc<LogWrite>>,
+    integrity: Integrity,
+    marks: Vec<MemberMark>,
+}
+
+impl Stored {
+    fn write(&mut self, write: LogWrite) {
+        self.durable.write(&write);
+        self.journal.push(Arc::new(write));
+    }
+}
+
+struct Disk {
+    stored: Stored,
     /// Writes that are not synced yet, oldest first.
     queued: VecDeque<(LogWrite, WriteCallback)>,
     is_syncing: bool,
@@ -94,15 +112,16 @@ pub struct SimLog {
     world: World,
     node_id: u64,
     incarnation: u64,
+    policy: RepairPolicy,
     faults: Arc<Mutex<DiskFaults>>,
     disk: Arc<Mutex<Disk>>,
 }
 
 impl SimLog {
     /// Creates an empty disk, and returns the first incarnation's handle to it.
-    pub fn new(world: World, node_id: u64, faults: DiskFaults) -> Self {
-        let disk = Disk { durable: Durable::default(), queued: VecDeque::new(), is_syncing: false, incarnation: 0 };
-        Self { world, node_id, incarnation: 0, faults: Arc::new(Mutex::new(faults)), disk: Arc::new(Mutex::new(disk)) }
+    pub fn new(world: World, node_id: u64, faults: DiskFaults, policy: RepairPolicy) -> Self {
+        let disk = Disk { stored: Stored::default(), queued: VecDeque::new(), is_syncing: false, incarnation: 0 };
+        Self { world, node_id, incarnation: 0, policy, faults: Arc::new(Mutex::new(faults)), disk: Arc::new(Mutex::new(disk)) }
     }
 
     fn lock(&self) -> MutexGuard<'_, Disk> {
@@ -118,8 +137,9 @@ impl SimLog {
         *self.faults.lock().expect("the lock is not poisoned") = faults;
     }
 
-    /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's.
-    pub fn crash(&self) -> Self {
+    /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's. With
+    /// `sees_tears`, a torn write leaves a bad tail, which makes the node repair itself.
+    pub fn crash(&self, sees_tears: bool) -> Self {
         let survives = self.world.chance(RngStream::Disk, self.faults().torn_chance);
         let incarnation;
         let lost = {
@@ -143,15 +163,21 @@ impl SimLog {
             self.world.count("unsynced writes lost");
         }
         let mut disk = self.lock();
-        writes.into_iter().for_each(|write| disk.durable.write(write));
+        writes.into_iter().for_each(|write| disk.stored.write(write));
+        if sees_tears && survives && queued > 0 {
+            self.world.count("torn writes");
+            losses::begin_repair(&mut disk.stored.integrity, losses::repair_for(RepairCause::TornWrite));
+        }
         // The vote was only in memory.
         if Bug::SkipVoteFsync.is_active() {
-            disk.durable.vote = disk.durable.vote_before;
+            disk.stored.durable.vote = disk.stored.durable.vote_before;
         }
         // Skipping the sync has the same effect as a lying disk.
         if self.faults().lies || Bug::SkipLogFsync.is_active() {
             let forgotten = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
-            disk.durable.forget(forgotten);
+            disk.stored.durable.forget(forgotten);
+            // It leaves no evidence.
+            (disk.stored.integrity, disk.stored.marks) = Default::default();
         }
         drop(disk);
         // Drop them outside the lock, because that wakes the waiting tasks.
@@ -169,7 +195,7 @@ impl SimLog {
 
     /// Returns the encoded entries that would survive a crash now, by index.
     pub fn durable_records(&self) -> Vec<LogRecord> {
-        self.lock().durable.records.values().cloned().collect()
+        self.lock().stored.durable.records.values().cloned().collect()
     }
 
     fn is_dead(&self, disk: &Disk) -> bool {
@@ -192,7 +218,7 @@ impl SimLog {
             }
             let (writes, callbacks): (Vec<_>, Vec<_>) = disk.queued.drain(..covered).unzip();
             if !faults.fails {
-                writes.into_iter().for_each(|write| disk.durable.write(write));
+                writes.into_iter().for_each(|write| disk.stored.write(write));
             }
             let is_drained = disk.queued.is_empty();
             disk.is_syncing = !is_drained;
@@ -233,7 +259,7 @@ impl LogStore for SimLog {
         if self.is_dead(&disk) {
             return Err(dead());
         }
-        let durable = &disk.durable;
+        let durable = &disk.stored.durable;
         Ok(LogState { vote: durable.vote, committed: durable.committed, purged: durable.purged, last: durable.last() })
     }
 
@@ -243,7 +269,36 @@ impl LogStore for SimLog {
         if self.is_dead(&disk) {
             return Err(dead());
         }
-        Ok(disk.durable.records.range(range).map(|(_, record)| record.clone()).collect())
+        Ok(disk.stored.durable.records.range(range).map(|(_, record)| record.clone()).collect())
+    }
+
+    fn repair_policy(&self) -> RepairPolicy {
+        self.policy
+    }
+
+    fn integrity(&self) -> Integrity {
+        self.lock().stored.integrity.clone()
+    }
+
+    async fn update_integrity(&self, change: impl FnOnce(&mut Integrity) + Send + 'static) -> Result<(), StorageError> {
+        sleep(self.world.micros(RngStream::Disk, self.faults().sync)).await;
+        let mut disk = self.lock();
+        if self.is_dead(&disk) {
+            return Err(dead());
+        }
+        change(&mut disk.stored.integrity);
+        Ok(())
+    }
+
+    fn member_marks(&self) -> Vec<MemberMark> {
+        self.lock().stored.marks.clone()
+    }
+
+    fn save_member_marks(&self, members: Vec<MemberMark>) {
+        let mut disk = self.lock();
+        if !self.is_dead(&disk) {
+            disk.stored.marks = members;
+        }
     }
 }
 
@@ -260,7 +315,7 @@ mod tests {
         let sync = (1_000, 1_000);
         let faults =
             DiskFaults { sync, stall_chance: 0, stall: sync, torn_chance, ledger_flush_chance: 0, lies: false, fails: false };
-        SimLog::new(world.clone(), 1, faults)
+        SimLog::new(world.clone(), 1, faults, RepairPolicy::default())
     }
 
     fn append(log: &SimLog, index: u64, synced: &Arc<AtomicUsize>) {
@@ -286,7 +341,7 @@ mod tests {
             append(&log, 1, &synced);
             sleep(SYNC * 2).await;
             append(&log, 2, &synced);
-            let reborn = log.crash();
+            let reborn = log.crash(false);
             append(&log, 3, &synced);
             sleep(SYNC * 10).await;
             assert_eq!(synced.load(Ordering::Relaxed), 1);
@@ -303,7 +358,7 @@ mod tests {
             for _ in 0..100 {
                 let (log, synced) = (log(&world, 1_000_000), Arc::default());
                 (1..=3).for_each(|index| append(&log, index, &synced));
-                let survivors = indexes(&log.crash()).await;
+                let survivors = indexes(&log.crash(false)).await;
                 assert!([1, 2, 3].starts_with(&survivors), "{survivors:?}");
                 kept.insert(survivors.len());
             }
