@@ -25,3 +25,5 @@ pub const SEARCH_GATEWAYS_MAX: usize = 64;
 pub const SEARCH_CORRECTIONS_MAX: usize = 100;
 /// Payments in the history of one order. Nothing limits how many name it.
 pub const SEARCH_PAYMENTS_MAX: usize = 1_000;
+/// Repairs of one node that the console lists: enough to show that a disk keeps failing.
+pub(crate) const CONSOLE_REPAIRS_MAX: usize = 5;

@@ -186,3 +186,32 @@ def test_large_results_are_folded_and_partial_sums_are_marked(new_cluster: Calla
     expect(page.get_by_text("1 000 documents stamped")).to_be_visible()
     page.get_by_text("Show each").click()
     expect(region(page, "History").get_by_role("link", name=codes[-1])).to_be_visible()
+
+
+def test_repairs_and_a_fork_are_shown(new_cluster: Callable[..., Cluster], tabs: Tabs) -> None:
+    """The node's response is altered in the browser, so that each state lasts as long as needed."""
+    page = tabs.open(new_cluster().init().url("admin", "/console/"))
+    expect(page.get_by_role("region", name="Nodes", exact=True)).to_contain_text("Ready")
+    expect(page.get_by_role("region", name="Recent repairs")).to_have_count(0)
+    response = page.request.get(page.url.split("#")[0] + "api/cluster").json()
+    report = response["members"][0]["report"]
+    page.route("**/console/api/cluster", lambda route: route.fulfill(json=response))
+
+    why = {"cause": "torn_write", "detail": MARKUP}
+    report["role"] = "learner"
+    report["repair"] = why | {"state": "waiting", "waits_for": [3], "history_lost": False}
+    report["repairs"] = [why | {"number": 4, "started_at_ms": 1_725_433_509_000, "finished_at_ms": 0}]
+    nodes = page.get_by_role("region", name="Nodes", exact=True)
+    for text in ("In repair", "Waiting for node 3", f"Torn write: {MARKUP}", "Voter"):
+        expect(nodes).to_contain_text(text)
+    for text in ("Repair 4", "14:05:09", "Not yet"):
+        expect(page.get_by_role("region", name="Recent repairs")).to_contain_text(text)
+    assert_no_markup(page)
+    picture(page, "cluster-repair")
+
+    report["repair"]["history_lost"] = True
+    expect(page.locator("#view > .notice")).to_contain_text("History is lost.")
+    report["fork"] = {"node_id": 1, "other_node_id": 2, "log_index": 6}
+    expect(page.locator("#view > .notice")).to_contain_text("The history has forked. Nodes 1 and 2")
+    expect(page.locator("#view > .notice")).to_contain_text("stampede recover compare")
+    picture(page, "cluster-fork")

@@ -38,7 +38,7 @@ async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failur
     let all = ListDigestsRequest { from_index: 0 };
     let listed = servers.send(&call, Client::list_digests, &all).await?;
     let digests = listed.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
-    Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests })
+    Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests, fork: status.fork })
 }
 
 fn describe(address: &str, replica: Option<&Replica>, index: Option<u64>) -> Record {

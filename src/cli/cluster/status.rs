@@ -12,13 +12,14 @@ use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
 use crate::cli::output::{self, Record, note, short_name};
 use crate::cli::values;
-use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use crate::clock;
+use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT, REPAIR_PERIOD_MS};
 use crate::operations::exit::{Code, Failure};
 use crate::operations::health::assessment::{assess, prefix_verdict, verdict_word, voters};
 use crate::operations::health::diagnosis;
 use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Repair};
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -47,13 +48,16 @@ struct ClusterPoll {
 }
 
 impl ClusterPoll {
-    /// Prints why nodes did not respond, and the problems that the others report.
+    /// Prints why nodes did not respond, and the problems and repairs that the others report.
     fn print_problems(&self) {
         for (address, failure) in &self.errors {
             note!("{address}: {}", failure.message);
         }
         for problem in diagnosis::distinct_problems(&self.statuses) {
             note!("warning: {}; {}", problem.description, problem.next_step);
+        }
+        for line in self.statuses.iter().flat_map(|status| repair_notes(status, clock::unix_ms())) {
+            note!("{line}");
         }
     }
 
@@ -155,7 +159,7 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     ClusterPoll { rows, statuses, errors }
 }
 
-const COLUMNS: [&str; 16] = [
+const COLUMNS: [&str; 17] = [
     "admin",
     "node",
     "role",
@@ -172,6 +176,7 @@ const COLUMNS: [&str; 16] = [
     "cluster",
     "drained",
     "timing",
+    "repair",
 ];
 
 fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatusResponse>) -> Record {
@@ -196,7 +201,38 @@ fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatus
         ("cluster", json!(status.cluster_name)),
         ("drained", json!(status.draining)),
         ("timing", json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" }))),
+        ("repair", json!(repair_state(status))),
     ]
+}
+
+fn repair_state(status: &GetStatusResponse) -> &str {
+    match &status.repair {
+        _ if status.fork.is_some() => "forked",
+        Some(repair) if repair.history_lost => "history_lost",
+        Some(repair) => &repair.state,
+        None => "none",
+    }
+}
+
+/// Describes the node's repairs that finished within [`REPAIR_PERIOD_MS`], and then its current one.
+fn repair_notes(status: &GetStatusResponse, now_ms: u64) -> Vec<String> {
+    let id = status.node_id;
+    let date = |at_ms: i64| u64::try_from(at_ms).ok().and_then(output::date).unwrap_or_else(|| at_ms.to_string());
+    let explained = |cause: &str, detail: &str| format!("({cause}){}{detail}", if detail.is_empty() { "" } else { ": " });
+    let is_recent = |repair: &&Repair| {
+        u64::try_from(repair.finished_at_ms).is_ok_and(|at_ms| at_ms != 0 && now_ms.saturating_sub(at_ms) < REPAIR_PERIOD_MS)
+    };
+    let finished = status.repairs.iter().filter(is_recent).map(|repair| {
+        let why = explained(&repair.cause, &repair.detail);
+        format!("node {id} finished repair {} at {} {why}", repair.number, date(repair.finished_at_ms))
+    });
+    let current = status.repair.iter().map(|repair| {
+        // A repair that only a restart caused is not recorded.
+        let recorded = status.repairs.last().filter(|last| last.finished_at_ms == 0);
+        let since = recorded.map_or_else(|| "its start".to_owned(), |last| date(last.started_at_ms));
+        format!("node {id} has been in repair since {since} {}", explained(&repair.cause, &repair.detail))
+    });
+    finished.chain(current).collect()
 }
 
 fn unreachable_row(address: &str, node_id: Option<u64>) -> Record {
@@ -222,7 +258,7 @@ pub(crate) async fn status_within(global: &Global, address: &str, within: Durati
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::Member;
+    use crate::proto::admin::{Fork, Member, RepairStatus};
 
     fn node(hears_leader: bool) -> GetStatusResponse {
         let members = (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
@@ -236,6 +272,44 @@ mod tests {
             members,
             ..GetStatusResponse::default()
         }
+    }
+
+    #[test]
+    fn repair_column_shows_the_worst_state() {
+        let repair = |history_lost| Some(RepairStatus { state: "waiting".to_owned(), history_lost, ..RepairStatus::default() });
+        for (repair, fork, expected) in [
+            (None, None, "none"),
+            (repair(false), None, "waiting"),
+            (repair(true), None, "history_lost"),
+            (repair(true), Some(Fork::default()), "forked"),
+        ] {
+            let row = describe("a:1", &GetStatusResponse { repair, fork, ..node(true) }, None);
+            assert_eq!(row.last().unwrap(), &("repair", json!(expected)));
+        }
+    }
+
+    #[test]
+    fn notes_cover_the_current_repair_and_those_of_the_last_day() {
+        let (cause, detail) = ("torn_write".to_owned(), "a zeroed tail".to_owned());
+        let past = |number, started_at_ms, finished_at_ms| Repair {
+            number,
+            cause: cause.clone(),
+            detail: detail.clone(),
+            started_at_ms,
+            finished_at_ms,
+        };
+        let repairs = vec![past(1, 500, 1_000), past(2, 1_500, 2_000), past(3, 3_000, 0)];
+        let repair = Some(RepairStatus { cause, detail, ..RepairStatus::default() });
+        assert_eq!(
+            repair_notes(&GetStatusResponse { node_id: 2, repair, repairs, ..node(true) }, REPAIR_PERIOD_MS + 1_000),
+            [
+                "node 2 finished repair 2 at 1970-01-01T00:00:02Z (torn_write): a zeroed tail",
+                "node 2 has been in repair since 1970-01-01T00:00:03Z (torn_write): a zeroed tail",
+            ]
+        );
+        let repair = Some(RepairStatus { cause: "restart".to_owned(), ..RepairStatus::default() });
+        let restarted = GetStatusResponse { node_id: 2, repair, ..node(true) };
+        assert_eq!(repair_notes(&restarted, 0), ["node 2 has been in repair since its start (restart)"]);
     }
 
     #[test]

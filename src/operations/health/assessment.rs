@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::diagnosis;
+use super::{diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 use crate::operations::exit::{Code, Failure, counted};
 use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
@@ -11,8 +11,9 @@ use crate::transport::peers::Cause;
 /// Determines the exit code of `status`: the worst condition that the responses show. There
 /// is at least one.
 pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+    repairs::check_history(answers)?;
     // After `init`, a member stays uninitialised until a leader has reached it.
-    let mut waiting = answers.iter().filter(|status| status.role() == NodeRole::Uninitialized);
+    let mut waiting = answers.iter().filter(|status| is_uninitialized(status));
     if let Some((id, cause)) = waiting.find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
     {
         let (message, next) =
@@ -24,13 +25,17 @@ pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), 
     }
     let voters = voters(answers);
     if answers.iter().all(|status| !status.hears_leader) {
-        let next = "check that a majority of voters are running and can reach each other";
-        let cause = diagnosis::cause_of_no_leader(answers, &voters);
-        let (message, next) = explained("no node is in contact with a leader".to_owned(), next, cause);
-        return Err(Failure::new(Code::Unhealthy, message, next));
+        return Err(no_leader(answers, &voters, asked));
+    }
+    if let Some(in_repair) = repairs::in_repair(answers).filter(|_| voters.is_empty()) {
+        let code = if asked > answers.len() { Code::Unhealthy } else { Code::Degraded };
+        let message = format!("{in_repair}, and no node that responded knows the members");
+        return Err(Failure::new(code, message, "pass the admin addresses of all members to --admin, and check that they run"));
     }
     let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
     let mut reasons: Vec<(String, String)> = of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
+    // The first reason gives the next step, and a repair needs none.
+    reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
     // If all voters respond, a silent address belongs to a learner or a removed node.
     let absent: Vec<u64> =
         voters.iter().copied().filter(|voter| answers.iter().all(|status| status.node_id != *voter)).collect();
@@ -68,6 +73,21 @@ pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), 
         _ => (format!("{why}; at most {to_spare} more may be lost"), bring_back),
     };
     Err(Failure::new(Code::Degraded, message, next))
+}
+
+fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize) -> Failure {
+    let symptom = "no node is in contact with a leader";
+    if let Some((cause, next)) = repairs::cause_of_no_leader(answers, voters, asked > answers.len()) {
+        return Failure::new(Code::Unhealthy, format!("{symptom}: {cause}"), next);
+    }
+    let next = "check that a majority of voters are running and can reach each other";
+    let (message, next) = explained(symptom.to_owned(), next, diagnosis::cause_of_no_leader(answers, voters));
+    Failure::new(Code::Unhealthy, message, next)
+}
+
+/// A node that rebuilds its stores is as empty as a new one, but belongs to its cluster.
+fn is_uninitialized(status: &GetStatusResponse) -> bool {
+    status.role() == NodeRole::Uninitialized && status.repair.is_none()
 }
 
 /// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
@@ -110,6 +130,9 @@ pub(crate) fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Resu
 fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -> Option<(String, String)> {
     let id = status.node_id;
     let (why, next) = match status {
+        GetStatusResponse { repair: Some(repair), .. } => {
+            return Some((format!("node {id} is in repair ({})", repair.cause), repairs::WAIT.to_owned()));
+        }
         // Other nodes are in contact with a leader, so this one is partitioned from them.
         status if !status.hears_leader => {
             let (why, next) =
@@ -118,7 +141,7 @@ fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -
         }
         status if status.ledger_differs => (
             "has diverged from the majority's ledger",
-            format!("keep its data, and replace it with `stampede member replace {id}`"),
+            repairs::rebuild_or(&format!("keep its data, and replace it with `stampede member replace {id}`")),
         ),
         status if status.other_serial_key => {
             ("lacks one of the cluster's serial keys", Cause::SerialKey.next_step().to_owned())
@@ -146,8 +169,7 @@ fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, S
 
 /// Returns the voters according to the most up-to-date node.
 pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
-    let furthest = answers.iter().max_by_key(|status| (status.committed_index, status.members.len()));
-    furthest.iter().flat_map(|status| &status.members).filter(|member| member.voter).map(|member| member.node_id).collect()
+    diagnosis::members(answers).iter().filter(|member| member.voter).map(|member| member.node_id).collect()
 }
 
 /// Returns the voters that responded and are healthy.
@@ -158,39 +180,43 @@ fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
 
 /// Finds a problem that node failures do not explain, or that stops the whole cluster. Returns its
 /// description and the next step.
-fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, &'static str)> {
-    let without_cluster = answers.iter().find(|status| status.role() == NodeRole::Uninitialized);
-    if answers.iter().all(|status| status.role() == NodeRole::Uninitialized) {
-        return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME"));
+fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
+    let without_cluster = answers.iter().find(|status| is_uninitialized(status));
+    if answers.iter().all(is_uninitialized) {
+        return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME".to_owned()));
     }
     if let Some(stopped) = answers.iter().find(|status| status.role() == NodeRole::Shutdown) {
         let message = format!("node {} has stopped after a fatal error", stopped.node_id);
-        return Some((message, "find the cause in its log, then restart or replace it"));
+        return Some((message, "find the cause in its log, then restart or replace it".to_owned()));
     }
     if let Some(alone) = without_cluster {
         let message = format!("node {} is uninitialised, but other nodes belong to a cluster", alone.node_id);
         return Some((
             message,
-            "check that its id and addresses are a member's; a node that lost its disk must join as a new member",
+            "check that its id and addresses are a member's; a node that lost its disk must join as a new member".to_owned(),
         ));
     }
-    if let Some(odd) = answers.iter().find(|status| status.ledger_differs && status.role() == NodeRole::Learner) {
+    let mut learners = answers.iter().filter(|status| status.role() == NodeRole::Learner && status.repair.is_none());
+    if let Some(odd) = learners.find(|status| status.ledger_differs) {
         return Some((
             format!("learner {} has diverged from the majority's ledger", odd.node_id),
-            "remove it and add a new node",
+            repairs::rebuild_or("remove it and add a new node"),
         ));
     }
     for (at, one) in answers.iter().enumerate() {
         for other in &answers[at + 1..] {
             if one.cluster_id != other.cluster_id {
                 let message = format!("nodes {} and {} belong to different clusters", one.node_id, other.node_id);
-                return Some((message, "pass only the nodes of one cluster to --admin"));
+                return Some((message, "pass only the nodes of one cluster to --admin".to_owned()));
             }
-            let is_known = one.ledger_differs || other.ledger_differs;
+            let is_known = [one, other].iter().any(|status| status.ledger_differs || status.repair.is_some());
             if one.applied_index == other.applied_index && one.digest != other.digest && !is_known {
                 let (a, b, index) = (one.node_id, other.node_id, one.applied_index);
                 let message = format!("nodes {a} and {b} have different ledgers at index {index}");
-                return Some((message, "stop sending traffic to the cluster, preserve both nodes' data, and report this"));
+                return Some((
+                    message,
+                    "stop sending traffic to the cluster, preserve both nodes' data, and report this".to_owned(),
+                ));
             }
         }
     }
@@ -201,7 +227,10 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, &'static st
             "new orders are rejected (DISK_LOW): too few nodes have enough disk space; low on nodes {}",
             low.join(", ")
         );
-        return Some((message, "free space on those disks or enlarge them: orders are then accepted again automatically"));
+        return Some((
+            message,
+            "free space on those disks or enlarge them: orders are then accepted again automatically".to_owned(),
+        ));
     }
     None
 }

@@ -35,6 +35,12 @@ pub(crate) fn cause_of_no_leader<'a>(answers: &'a [GetStatusResponse], voters: &
     among_running.chain(voters.iter().filter(|voter| !running.contains(voter))).find_map(|voter| cause_at(answers, *voter))
 }
 
+/// Returns the members according to the most up-to-date node. One that rebuilds may know none.
+pub(super) fn members(answers: &[GetStatusResponse]) -> &[Member] {
+    let informed = answers.iter().filter(|status| !status.members.is_empty());
+    informed.max_by_key(|status| (status.committed_index, status.members.len())).map_or(&[], |status| &status.members)
+}
+
 fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
     answers.iter().any(|status| status.node_id == node)
 }
@@ -42,7 +48,7 @@ fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
 /// Returns the id of the member at an admin `address` that does not respond, if the others can
 /// tell. `silent` is the number of such addresses.
 pub(crate) fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) -> Option<u64> {
-    let members = &answers.iter().max_by_key(|status| (status.committed_index, status.members.len()))?.members;
+    let members = members(answers);
     let absent: Vec<&Member> = members.iter().filter(|member| !responds(answers, member.node_id)).collect();
     let mut configured = answers.iter().flat_map(|status| &status.admin_addresses);
     let is_absent = |node_id| absent.iter().any(|member| member.node_id == node_id);

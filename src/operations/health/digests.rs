@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::repairs;
 use crate::limits::DIGESTS_LISTED_MAX;
 use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::Fork;
 
 /// Digests reported by one node.
 #[derive(Debug, Clone)]
@@ -12,6 +14,7 @@ pub(crate) struct Replica {
     pub(crate) cluster_id: String,
     /// By log index.
     pub(crate) digests: BTreeMap<u64, String>,
+    pub(crate) fork: Option<Fork>,
 }
 
 pub(crate) fn newest_common(replicas: &[Replica]) -> Option<u64> {
@@ -21,7 +24,8 @@ pub(crate) fn newest_common(replicas: &[Replica]) -> Option<u64> {
 }
 
 /// # Errors
-/// A replica differs at `index`, or fewer than the `asked` nodes could be compared.
+/// The history has forked, a replica differs at `index`, or fewer than the `asked` nodes could be
+/// compared.
 pub(crate) fn compare(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result<(), Failure> {
     let [first, others @ ..] = replicas else {
         return Err(Failure::new(
@@ -33,6 +37,10 @@ pub(crate) fn compare(replicas: &[Replica], index: Option<u64>, asked: usize) ->
     if let Some(other) = others.iter().find(|other| other.cluster_id != first.cluster_id) {
         let message = format!("nodes {} and {} belong to different clusters", first.node_id, other.node_id);
         return Err(Failure::new(Code::Unhealthy, message, "pass only the nodes of one cluster to --admin"));
+    }
+    // In a fork the digests differ too, and the minority may hold the true history.
+    if let Some(fork) = replicas.iter().find_map(|replica| replica.fork.as_ref()) {
+        return Err(repairs::fork_failure(Code::VerificationFailed, fork));
     }
     let Some(index) = index else {
         let message = format!("the nodes have none of their last {DIGESTS_LISTED_MAX} log indexes in common");
@@ -82,7 +90,7 @@ mod tests {
 
     fn replica(node_id: u64, digests: &[(u64, &str)]) -> Replica {
         let digests = digests.iter().map(|(index, digest)| (*index, (*digest).to_owned())).collect();
-        Replica { node_id, cluster_id: "c".to_owned(), digests }
+        Replica { node_id, cluster_id: "c".to_owned(), digests, fork: None }
     }
 
     fn failure(replicas: &[Replica], asked: usize) -> Option<(Code, String)> {
@@ -100,6 +108,13 @@ mod tests {
         assert_eq!(code(&[replica(1, &[(4, "a")]), replica(2, &[(9, "b")])], 2), Some(Code::Unhealthy), "nothing in common");
         let stranger = Replica { cluster_id: "other".to_owned(), ..replica(4, &[(5, "b")]) };
         assert_eq!(code(&[all[0].clone(), stranger], 2), Some(Code::Unhealthy));
+    }
+
+    #[test]
+    fn fork_is_not_called_divergence() {
+        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 4 });
+        let all = [replica(1, &[(5, "b")]), Replica { fork, ..replica(2, &[(5, "x")]) }, replica(3, &[(5, "b")])];
+        assert_eq!(failure(&all, 3), Some((Code::VerificationFailed, repairs::fork_message(2, 1, 4))));
     }
 
     #[test]

@@ -9,11 +9,13 @@
 pub(crate) mod assessment;
 pub(crate) mod diagnosis;
 pub(crate) mod digests;
+mod repairs;
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use parking_lot::{Mutex, MutexGuard};
 
+use crate::consensus::repair::report::RepairReport;
 use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
@@ -73,9 +75,17 @@ fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Ch
 pub const READINESS: [&str; 10] =
     ["started", "running", "initialized", "voter", "leader", "applied", "ledger", "disk", "serial_key", "serving"];
 
-/// In the order of [`READINESS`].
+/// In the order of [`READINESS`], for a node that is not in repair and knows of no fork.
 #[must_use]
 pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
+    readiness_with(status, &RepairReport::default(), lifecycle)
+}
+
+/// In the order of [`READINESS`]. A repair or a fork fails the check `ledger`.
+pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecycle: &Lifecycle) -> Vec<Check> {
+    // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
+    let is_in_repair = report.current.is_some();
+    let ledger_problem = ledger_problem(status, report);
     let lag = status.apply_lag();
     let others = lifecycle.series_of_other_keys();
     let missing_keys = lifecycle.missing_serial_keys.lock();
@@ -84,8 +94,8 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
         check("running", status.fatal.is_none() && status.role != Role::Shutdown, || {
             status.fatal.clone().unwrap_or_else(|| "consensus has stopped".to_owned())
         }),
-        check("initialized", status.initialized, || "waiting for `stampede init`".to_owned()),
-        check("voter", status.role != Role::Learner, || {
+        check("initialized", status.initialized || is_in_repair, || "waiting for `stampede init`".to_owned()),
+        check("voter", status.role != Role::Learner || is_in_repair, || {
             format!("this node is a learner: run `stampede member promote {}` once it has caught up", status.node_id)
         }),
         check("leader", status.hears_leader, || {
@@ -99,11 +109,7 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
         check("applied", lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
             format!("{lag} committed entries are not yet applied; the limit is {READY_APPLY_LAG_ENTRIES_MAX}")
         }),
-        check("ledger", status.ledger_differs().is_none(), || {
-            let log_index = status.ledger_differs().unwrap_or_default();
-            let node_id = status.node_id;
-            format!("the ledger differs from the majority's at log index {log_index}: run `stampede member replace {node_id}`")
-        }),
+        check("ledger", ledger_problem.is_none(), || ledger_problem.unwrap_or_default()),
         // Fails only while other nodes have space: if all disks are low, every node must keep
         // accepting payments.
         check("disk", !status.disk_low || status.refuses_new_orders, || {
@@ -123,10 +129,34 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
     ]
 }
 
+/// Returns why this node's ledger must not serve clients, if there is a reason.
+fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> {
+    if let Some(fork) = &report.fork {
+        return Some(format!(
+            "{}; {}",
+            repairs::fork_message(fork.node_id, fork.other_node_id, fork.log_index),
+            repairs::COMPARE
+        ));
+    }
+    if let Some(repair) = &report.current {
+        let progress = match (repair.is_history_lost, repair.is_waiting) {
+            (true, _) => format!("but {}", repairs::HISTORY_LOST),
+            (false, true) => "and waits for a leader or for all voters".to_owned(),
+            (false, false) => "and is catching up".to_owned(),
+        };
+        return Some(format!("this node is in repair ({}), {progress}", repair.cause.name()));
+    }
+    let log_index = status.ledger_differs()?;
+    let next = repairs::rebuild_or(&format!("run `stampede member replace {}`", status.node_id));
+    Some(format!("the ledger differs from the majority's at log index {log_index}: {next}"))
+}
+
 #[cfg(test)]
 pub mod tests {
     use super::*;
     use crate::consensus::MemberStatus;
+    use crate::consensus::repair::report::CurrentRepair;
+    use crate::proto::storage::{Fork, RepairCause};
     use crate::storage::{LogPosition, StateDigest};
 
     /// A voter, without the details that only the leader knows.
@@ -174,6 +204,12 @@ pub mod tests {
         }
     }
 
+    pub(crate) fn in_repair(is_waiting: bool, is_history_lost: bool) -> RepairReport {
+        let (cause, detail, waits_for) = (RepairCause::OldCopy, String::new(), Vec::new());
+        let current = CurrentRepair { cause, detail, is_waiting, waits_for, is_history_lost };
+        RepairReport { current: Some(current), ..RepairReport::default() }
+    }
+
     fn failing(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<&'static str> {
         readiness(status, lifecycle).into_iter().filter(|check| !check.is_ok).map(|check| check.name).collect()
     }
@@ -207,6 +243,25 @@ pub mod tests {
         assert!(lifecycle.set_series_of_other_keys(Vec::new()));
         lifecycle.stopping();
         assert_eq!(failing(&healthy(), &lifecycle), ["serving"]);
+    }
+
+    #[test]
+    fn repair_or_fork_fails_only_the_ledger_check_and_says_why() {
+        let lifecycle = Lifecycle::default();
+        lifecycle.started();
+        let rebuilding = NodeStatus { role: Role::Learner, initialized: false, ..healthy() };
+        let differs = NodeStatus { members: vec![MemberStatus { ledger_differs: Some(7), ..member(2) }], ..healthy() };
+        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 6 });
+        for (status, report, why) in [
+            (healthy(), in_repair(true, false), "in repair (old_copy), and waits"),
+            (rebuilding, in_repair(false, false), "in repair (old_copy), and is catching up"),
+            (healthy(), in_repair(true, true), "history is lost"),
+            (healthy(), RepairReport { fork, ..RepairReport::default() }, "the history has forked"),
+            (differs, RepairReport { fork, ..in_repair(true, false) }, "the history has forked"),
+        ] {
+            let failed: Vec<_> = readiness_with(&status, &report, &lifecycle).into_iter().filter(|it| !it.is_ok).collect();
+            assert!(matches!(&failed[..], [Check { name: "ledger", detail, .. }] if detail.contains(why)), "{failed:?}");
+        }
     }
 
     #[test]

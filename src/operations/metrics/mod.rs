@@ -13,6 +13,7 @@ mod ledger;
 mod page;
 mod peers;
 mod process;
+mod repairs;
 mod runtimes;
 mod security;
 mod storage;
@@ -30,11 +31,12 @@ use self::page::Page;
 pub use self::runtimes::Runtimes;
 pub use self::security::{Reloaded, SecurityStats};
 use super::backup::schedule::BackupStats;
-use super::health::{Check, Lifecycle};
+use super::health::{Check, Lifecycle, readiness_with};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageStatsCache;
 use crate::consensus::NodeStatus;
+use crate::consensus::repair::report::RepairReport;
 use crate::counters::Histogram;
 use crate::domain::{LedgerTime, Series, Totals};
 use crate::storage::log::LogLatencies;
@@ -60,6 +62,11 @@ pub trait Observed: Send + Sync + 'static {
     /// # Errors
     /// The ledger could not be read.
     fn ledger(&self) -> Result<LedgerStats, StorageError>;
+    /// The compatibility promise does not cover this method.
+    #[doc(hidden)]
+    fn repairs(&self) -> RepairReport {
+        RepairReport::default()
+    }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -118,9 +125,9 @@ impl<O: Observed> Metrics<O> {
             (self.on_storage_error)(&error);
             error.to_string()
         })?;
-        let status = self.observed.status();
+        let (status, repairs) = (self.observed.status(), self.observed.repairs());
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, stats, names: (self.names)() }));
+        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, repairs, stats, names: (self.names)() }));
         let mut page = String::new();
         text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
         self.scrape_us.record_us(begun.elapsed());
@@ -129,7 +136,7 @@ impl<O: Observed> Metrics<O> {
 
     #[must_use]
     pub fn readiness(&self) -> Vec<Check> {
-        super::health::readiness(&self.observed.status(), &self.lifecycle)
+        readiness_with(&self.observed.status(), &self.observed.repairs(), &self.lifecycle)
     }
 }
 
@@ -137,6 +144,7 @@ impl<O: Observed> Metrics<O> {
 struct Scrape<O> {
     metrics: Arc<Metrics<O>>,
     status: NodeStatus,
+    repairs: RepairReport,
     stats: LedgerStats,
     names: NodeLabels,
 }
@@ -163,6 +171,7 @@ impl<O: Observed> Collector for Scrape<O> {
         peers::encode_timing(&mut page, &others, &self.metrics.findings.lock())?;
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
+        repairs::encode(&mut page, &self.repairs)?;
         backups::encode(&mut page, &self.metrics.backups)?;
         security::encode(&mut page, &self.metrics.security)?;
         calls::encode(&mut page, &self.metrics.calls)?;
@@ -200,7 +209,7 @@ impl<O: Observed> Scrape<O> {
             ("cluster_name", names.cluster_name.as_str()),
         ];
         page.gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)])?;
-        let checks = super::health::readiness(&self.status, &self.metrics.lifecycle);
+        let checks = readiness_with(&self.status, &self.repairs, &self.metrics.lifecycle);
         page.gauges(
             "stampede_healthcheck",
             "Checks of /readyz: 1 passes, 0 fails",

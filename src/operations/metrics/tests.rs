@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::operations::health::tests::healthy;
+use crate::operations::health::tests::{healthy, in_repair};
+use crate::proto::storage::{Fork, Repair, RepairCause};
 
 struct Fresh {
     counters: crate::consensus::Metrics,
     ledger: Result<LedgerStats, StorageError>,
+    repairs: RepairReport,
 }
 
 impl Observed for Fresh {
@@ -26,6 +28,10 @@ impl Observed for Fresh {
     fn ledger(&self) -> Result<LedgerStats, StorageError> {
         self.ledger.clone()
     }
+
+    fn repairs(&self) -> RepairReport {
+        self.repairs.clone()
+    }
 }
 
 fn page() -> String {
@@ -33,10 +39,18 @@ fn page() -> String {
 }
 
 fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorageError) -> Result<String, String> {
+    render_with(ledger, RepairReport::default(), on_storage_error)
+}
+
+fn render_with(
+    ledger: Result<LedgerStats, StorageError>,
+    repairs: RepairReport,
+    on_storage_error: OnStorageError,
+) -> Result<String, String> {
     let names = NodeLabels { node_id: "2".into(), node_name: "b".into(), cluster_id: String::new(), cluster_name: "c".into() };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let metrics = Metrics {
-        observed: Fresh { counters: crate::consensus::Metrics::default(), ledger },
+        observed: Fresh { counters: crate::consensus::Metrics::default(), ledger, repairs },
         names: Box::new(move || names.clone()),
         calls: CallMetrics::new(),
         notices: Arc::default(),
@@ -117,6 +131,37 @@ fn state_is_one_hot_and_times_are_in_seconds() {
     assert_eq!(series(&page, "process_start_time_seconds"), ["1.5"]);
     assert!(page.contains("stampede_raft_apply_duration_seconds_bucket{le=\"0.000001\"} 0"), "{page}");
     assert!(page.ends_with("# EOF\n"));
+}
+
+#[test]
+fn repairs_and_forks_are_exported() {
+    let page_of = |report| render_with(Ok(LedgerStats::default()), report, Arc::new(|error| panic!("{error}"))).unwrap();
+    let repair = |number, cause: RepairCause, finished_at_ms| Repair {
+        number,
+        cause: cause.into(),
+        started_at_ms: number * 1_000,
+        finished_at_ms,
+        ..Repair::default()
+    };
+    let history = vec![
+        repair(7, RepairCause::TornWrite, Some(7_500)),
+        repair(8, RepairCause::TornWrite, Some(8_500)),
+        repair(9, RepairCause::OldCopy, None),
+    ];
+    let page = page_of(RepairReport { history, ..in_repair(false, false) });
+    assert_eq!(series(&page, "stampede_repairs_total"), ["9"]);
+    let times = series(&page, "stampede_repair_timestamp_seconds");
+    assert_eq!(times[..3], ["{cause=\"torn_write\"} 8.5", "{cause=\"lost_writes\"} 0.0", "{cause=\"old_copy\"} 9.0"]);
+
+    let forked = RepairReport { fork: Some(Fork::default()), ..RepairReport::default() };
+    for (report, expected) in [(in_repair(false, false), "0100"), (in_repair(true, true), "1010"), (forked, "0001")] {
+        let page = page_of(report);
+        let lines =
+            ["stampede_repair_state", "stampede_history_lost", "stampede_history_forked"].map(|name| series(&page, name));
+        let values: String = lines.iter().flatten().filter_map(|line| line.chars().last()).collect();
+        assert_eq!(values, expected, "waiting, catching up, lost, forked");
+        assert!(series(&page, "stampede_healthcheck").contains(&"{name=\"ledger\"} 0".to_owned()));
+    }
 }
 
 /// Gauges that a node has from its start on without having done anything: who it is, how it stands,

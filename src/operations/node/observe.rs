@@ -7,6 +7,7 @@ use tokio::runtime::Handle;
 use super::RunningNode;
 use crate::clock;
 use crate::consensus::NodeStatus;
+use crate::consensus::repair::report::RepairReport;
 use crate::counters::Histogram;
 use crate::domain::LedgerView as _;
 use crate::operations::config::{Config, MemberAddresses};
@@ -29,6 +30,10 @@ impl Observed for ClusterNode {
 
     fn unheard_voters(&self) -> usize {
         self.unheard_voters()
+    }
+
+    fn repairs(&self) -> RepairReport {
+        self.repair_report()
     }
 
     fn ledger(&self) -> Result<LedgerStats, StorageError> {

@@ -7,6 +7,7 @@ pub mod deadline;
 pub mod filters;
 mod history;
 mod payments;
+pub(crate) mod repairs;
 pub mod validate;
 
 pub(crate) use history::events;

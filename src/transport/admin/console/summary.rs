@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::LedgerView as _;
+use crate::limits::CONSOLE_REPAIRS_MAX;
 use crate::proto::admin::NodeReport;
 use crate::proto::raft::{LatencyBucket, SummaryResponse};
 use crate::storage::LedgerStore as _;
@@ -10,6 +11,7 @@ use crate::transport::admin::status;
 use crate::transport::admin::support::Diagnostics;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
+use crate::transport::wire::repairs;
 
 /// Reads memory only, so it needs neither a leader nor a working disk.
 pub(in crate::transport) fn of(
@@ -17,7 +19,8 @@ pub(in crate::transport) fn of(
     calls: &CallMetrics,
     diagnostics: Option<&dyn Diagnostics>,
 ) -> SummaryResponse {
-    let status = node.status();
+    let (status, repairs) = (node.status(), node.repair_report());
+    let recent = &repairs.history[repairs.history.len().saturating_sub(CONSOLE_REPAIRS_MAX)..];
     let mut report = NodeReport {
         role: status::role(&status).into(),
         term: status.term,
@@ -26,6 +29,9 @@ pub(in crate::transport) fn of(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         level: status.level.0,
         refuses_new_orders: status.refuses_new_orders,
+        repair: repairs.current.as_ref().map(repairs::status),
+        repairs: recent.iter().map(repairs::repair).collect(),
+        fork: repairs.fork.as_ref().map(repairs::fork),
         ..NodeReport::default()
     };
     if let Some(diagnostics) = diagnostics {

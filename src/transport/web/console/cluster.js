@@ -1,9 +1,10 @@
-// The cluster view: health, order rate, latency, backups and the nodes.
+// The cluster view: health, order rate, latency, backups, the nodes and their repairs.
 
 import { el } from "../shared/dom.js";
 import { dateTime } from "../shared/time.js";
 import { chart, SPAN_MS } from "./chart.js";
 import { count, counted, duration, label, measured } from "./format.js";
+import { historyNotice, recentRepairs, repairStatus } from "./repairs.js";
 import { badge, figure, heading, note, panel, table } from "./widgets.js";
 
 /** @import { Cluster, Member } from "../shared/api.d.ts" */
@@ -36,6 +37,9 @@ function hasProblem(member) {
 /** @param {Cluster} cluster */
 function summary({ cluster_name, leader_id, members }) {
   const title = cluster_name ? `Cluster ${cluster_name}` : "Cluster";
+  if (members.some((member) => member.report?.fork)) {
+    return heading(title, badge("bad", "Forked"), "The cluster accepts no orders or payments.");
+  }
   if (leader_id === 0) {
     const effect = "No reachable node is in contact with a leader, so they accept no orders or payments.";
     return heading(title, badge("bad", "No leader"), effect);
@@ -103,6 +107,8 @@ function charts({ sampled_at_ms }) {
 function status({ contact, problem, report }) {
   if (contact === "unreachable") return [badge("bad", "Unreachable"), note(problem)];
   if (!report) return [badge("info", "Older version"), note("It is up, but reports no details")];
+  if (report.fork) return [badge("bad", "Forked"), note("It serves only stale reads")];
+  if (report.repair) return repairStatus(report.repair);
   if (report.not_ready.length === 0) return [badge("good", "Ready")];
   return [badge("warn", "Not ready"), ...report.not_ready.map((reason) => note(reason))];
 }
@@ -113,10 +119,12 @@ function nodes({ members, sampled_at_ms }) {
   const rows = members.map((member) => {
     const { node_id, client_address, voter, report, lag_entries, p99_ms } = member;
     const revision = report?.revision && report.revision !== "unknown" && `${report.revision}, `;
+    const membership = voter ? "voter" : "learner";
     return [
       [el("strong", {}, `Node ${node_id}`), note(el("code", {}, client_address))],
       status(member),
-      label(report?.role ?? (voter ? "voter" : "learner")),
+      // A node that rebuilds its stores calls itself a learner, whatever its membership.
+      label(report && !report.repair ? report.role : membership),
       lag_entries === undefined ? UNKNOWN : count(lag_entries),
       report ? count(report.applied_index) : UNKNOWN,
       latency(p99_ms),
@@ -130,5 +138,6 @@ function nodes({ members, sampled_at_ms }) {
 
 /** @param {Cluster} cluster */
 export function clusterView(cluster) {
-  return [summary(cluster), stats(cluster), charts(cluster), nodes(cluster)];
+  const details = [stats(cluster), charts(cluster), nodes(cluster), recentRepairs(cluster)];
+  return [historyNotice(cluster), summary(cluster), ...details];
 }

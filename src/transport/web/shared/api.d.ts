@@ -47,6 +47,25 @@ export interface NodeReport {
   started_at_ms: number;
   not_ready: string[];
   refuses_new_orders: boolean;
+  repair?: RepairStatus;
+  repairs: Repair[];
+  fork?: { node_id: number; other_node_id: number; log_index: number };
+}
+
+export interface RepairStatus {
+  state: string;
+  cause: string;
+  detail: string;
+  waits_for: number[];
+  history_lost: boolean;
+}
+
+export interface Repair {
+  number: number;
+  cause: string;
+  detail: string;
+  started_at_ms: number;
+  finished_at_ms: number;
 }
 
 export interface DueSum {

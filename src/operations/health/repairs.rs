@@ -1,0 +1,245 @@
+//! Verdicts on forks and on nodes in repair, for `status` and `health`.
+//!
+//! A node in repair can look uninitialised, partitioned or diverged, and so can the nodes of a fork.
+//! The advice for those conditions would discard data, so these verdicts come first.
+
+use std::collections::BTreeSet;
+
+use super::diagnosis;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::{Fork, GetStatusResponse};
+
+pub(super) const WAIT: &str = "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
+pub(super) const COMPARE: &str = "keep every node's data, and list the orders of each history with `stampede recover compare`";
+pub(super) const HISTORY_LOST: &str = "history is lost: all voters respond, and none has the last entries that were synced";
+
+pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String {
+    format!("the history has forked: nodes {node} and {other_node} have committed different entries by log index {log_index}")
+}
+
+pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
+    Failure::new(code, fork_message(fork.node_id, fork.other_node_id, fork.log_index), COMPARE)
+}
+
+/// Returns the advice for a diverged node. `by_hand` is what to do if it does not repair itself.
+pub(super) fn rebuild_or(by_hand: &str) -> String {
+    format!("from feature level 2 it rebuilds itself, unless `repair.automatic` is off; otherwise {by_hand}")
+}
+
+/// # Errors
+/// A node reports a fork or lost history. Neither ends without an operator.
+pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure> {
+    if let Some(fork) = answers.iter().find_map(|status| status.fork.as_ref()) {
+        return Err(fork_failure(Code::Unhealthy, fork));
+    }
+    if answers.iter().filter_map(|status| status.repair.as_ref()).any(|repair| repair.history_lost) {
+        let next = "keep every node's data; waiting does not help, and `stampede recover` is the way on";
+        return Err(Failure::new(Code::Unhealthy, HISTORY_LOST, next));
+    }
+    Ok(())
+}
+
+/// Returns for example "nodes 1, 2 are in repair", if any is.
+pub(super) fn in_repair(answers: &[GetStatusResponse]) -> Option<String> {
+    let ids: BTreeSet<u64> = answers.iter().filter(|status| status.repair.is_some()).map(|status| status.node_id).collect();
+    (!ids.is_empty()).then(|| format!("{} {} in repair", nodes(&ids), if ids.len() == 1 { "is" } else { "are" }))
+}
+
+/// Returns the cause of a missing leader and the next step, if repairs are that cause. `has_silent`
+/// is whether an address that was asked did not respond.
+pub(super) fn cause_of_no_leader(
+    answers: &[GetStatusResponse],
+    voters: &BTreeSet<u64>,
+    has_silent: bool,
+) -> Option<(String, String)> {
+    let in_repair = in_repair(answers)?;
+    let intact = answers.iter().filter(|status| status.repair.is_none()).map(|status| status.node_id).collect();
+    // An intact majority can elect a leader whatever the others wait for.
+    if voters.intersection(&intact).count() > voters.len() / 2 {
+        return None;
+    }
+    let responding: BTreeSet<u64> = answers.iter().map(|status| status.node_id).collect();
+    let absent = voters - &responding;
+    let repairs = answers.iter().filter_map(|status| status.repair.as_ref());
+    let mut awaited: BTreeSet<u64> = repairs.flat_map(|repair| &repair.waits_for).copied().collect();
+    if awaited.is_empty() && has_silent {
+        awaited.clone_from(&absent);
+    }
+    let cause_at = |nodes: &BTreeSet<u64>| nodes.iter().find_map(|node| diagnosis::cause_at(answers, *node));
+    if awaited.is_empty() {
+        let next = if absent.is_empty() && !voters.is_empty() {
+            cause_at(voters).map_or(WAIT, |cause| &cause.next_step)
+        } else {
+            "pass the admin addresses of all members to --admin, and start those that do not respond"
+        };
+        return Some((in_repair, next.to_owned()));
+    }
+    let down = &awaited - &responding;
+    let next = if down.is_empty() {
+        let next = cause_at(&awaited).map_or("check the network between the voters", |cause| &cause.next_step);
+        format!("the repair needs every voter to respond on its peer port: {next}")
+    } else {
+        format!(
+            "start or reconnect {}, which loses nothing; if {} gone for good, `stampede recover` is the way on",
+            nodes(&down),
+            if down.len() == 1 { "it is" } else { "one is" }
+        )
+    };
+    Some((format!("{in_repair}, waiting for {}", nodes(&awaited)), next))
+}
+
+fn nodes(ids: &BTreeSet<u64>) -> String {
+    let listed: Vec<String> = ids.iter().map(ToString::to_string).collect();
+    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, listed.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::assessment::{assess, check_quorum_without, prefix_verdict};
+    use super::*;
+    use crate::proto::admin::{Member, NodeRole, Problem, RepairStatus};
+
+    type Status = GetStatusResponse;
+
+    fn follower(node_id: u64) -> Status {
+        Status {
+            node_id,
+            role: NodeRole::Follower.into(),
+            committed_index: 5,
+            applied_index: 5,
+            digest: "d1".to_owned(),
+            hears_leader: true,
+            members: (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect(),
+            ..Status::default()
+        }
+    }
+
+    fn leaderless(node_id: u64) -> Status {
+        Status { hears_leader: false, ..follower(node_id) }
+    }
+
+    fn repair(state: &str, cause: &str) -> RepairStatus {
+        RepairStatus { state: state.to_owned(), cause: cause.to_owned(), ..RepairStatus::default() }
+    }
+
+    fn waiting(node_id: u64, waits_for: &[u64]) -> Status {
+        let repair = RepairStatus { waits_for: waits_for.to_vec(), ..repair("waiting", "torn_write") };
+        Status { repair: Some(repair), ..leaderless(node_id) }
+    }
+
+    /// It has set its stores aside.
+    fn rebuilding(node_id: u64) -> Status {
+        let repair = Some(repair("catching_up", "corruption"));
+        Status { node_id, role: NodeRole::Learner.into(), hears_leader: true, repair, ..Status::default() }
+    }
+
+    fn cannot_reach(peer_id: u64, status: Status) -> Status {
+        let problem = Problem { cause: "dns".into(), peer_id, description: "no such host".into(), next_step: "fix DNS".into() };
+        Status { problems: vec![problem], ..status }
+    }
+
+    fn verdict(answers: &[Status], asked: usize) -> Failure {
+        prefix_verdict(assess(answers, asked)).unwrap_err()
+    }
+
+    #[test]
+    fn fork_comes_before_every_other_verdict() {
+        let forked = Status { fork: Some(Fork { node_id: 3, other_node_id: 1, log_index: 6 }), ..leaderless(3) };
+        let lost = RepairStatus { history_lost: true, ..repair("waiting", "lost_writes") };
+        for other in [
+            follower(1),
+            Status { ledger_differs: true, ..follower(1) },
+            Status { digest: "d2".to_owned(), ..follower(1) },
+            Status { role: NodeRole::Shutdown.into(), ..follower(1) },
+            cannot_reach(1, Status { role: NodeRole::Uninitialized.into(), ..leaderless(1) }),
+            Status { repair: Some(lost), ..leaderless(1) },
+            rebuilding(1),
+        ] {
+            let failure = verdict(&[other, forked.clone()], 3);
+            assert_eq!(
+                failure.message,
+                "unhealthy: the history has forked: nodes 3 and 1 have committed different entries by log index 6"
+            );
+            assert!(failure.next.contains("`stampede recover compare`"), "{failure}");
+            assert!(!["corrupt", "diverged", "replace"].iter().any(|word| failure.next.contains(word)), "{failure}");
+        }
+    }
+
+    #[test]
+    fn repair_under_a_leader_is_degraded_and_needs_no_operator() {
+        for (third, cause) in [
+            (waiting(3, &[]), "torn_write"),
+            (Status { digest: "d2".to_owned(), ..waiting(3, &[]) }, "torn_write"),
+            (rebuilding(3), "corruption"),
+            (Status { role: NodeRole::Uninitialized.into(), hears_leader: false, ..rebuilding(3) }, "corruption"),
+            (Status { ledger_differs: true, ..rebuilding(3) }, "corruption"),
+            // It has heard the leader's commit position, and has no members yet.
+            (Status { committed_index: 6, ..rebuilding(3) }, "corruption"),
+        ] {
+            let all = [cannot_reach(3, follower(1)), follower(2), third];
+            let failure = verdict(&all, 3);
+            assert_eq!(failure.message, format!("degraded: node 3 is in repair ({cause}); one more failure stops the cluster"));
+            assert_eq!(failure.next, WAIT);
+            assert_eq!(check_quorum_without(1, &all).unwrap_err().code, Code::RefusedForSafety);
+            assert!(check_quorum_without(3, &all).is_ok());
+        }
+    }
+
+    #[test]
+    fn node_that_needs_an_operator_decides_the_next_step() {
+        let failure = verdict(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
+        assert!(failure.message.contains("node 1 is in repair") && failure.next.contains("free space"), "{failure}");
+    }
+
+    #[test]
+    fn rebuilding_node_alone_does_not_know_the_voters() {
+        for (asked, word) in [(1, "degraded"), (3, "unhealthy")] {
+            let message = verdict(&[rebuilding(3)], asked).message;
+            assert_eq!(message, format!("{word}: node 3 is in repair, and no node that responded knows the members"));
+        }
+    }
+
+    #[test]
+    fn cluster_without_a_leader_names_the_node_that_it_waits_for() {
+        let start_3 = "start or reconnect node 3, which loses nothing; if it is gone for good, `stampede recover`";
+        let empty = Status { hears_leader: false, ..rebuilding(1) };
+        let catching_up = Status { repair: Some(repair("catching_up", "old_copy")), ..leaderless(1) };
+        let all_wait = |first| vec![first, waiting(2, &[]), waiting(3, &[])];
+        let table = [
+            (vec![waiting(1, &[3]), waiting(2, &[3])], 3, ": nodes 1, 2 are in repair, waiting for node 3", start_3),
+            (vec![waiting(1, &[3]), leaderless(2)], 2, ": node 1 is in repair, waiting for node 3", start_3),
+            (vec![empty.clone(), leaderless(2)], 3, ": node 1 is in repair, waiting for node 3", start_3),
+            (vec![catching_up, leaderless(2)], 3, ": node 1 is in repair, waiting for node 3", start_3),
+            (vec![waiting(1, &[2, 3])], 3, ": node 1 is in repair, waiting for nodes 2, 3", "start or reconnect nodes 2, 3"),
+            // In the other rows no node is known to be down, so `recover` would be bad advice.
+            (all_wait(cannot_reach(3, waiting(1, &[3]))), 3, ": nodes 1, 2, 3 are in repair, waiting for node 3", "fix DNS"),
+            (all_wait(waiting(1, &[])), 3, ": nodes 1, 2, 3 are in repair", WAIT),
+            (vec![waiting(1, &[])], 1, ": node 1 is in repair", "--admin"),
+            (vec![empty], 3, ": node 1 is in repair", "--admin"),
+            (vec![waiting(1, &[3]), leaderless(2), leaderless(3)], 3, "", "can reach each other"),
+        ];
+        for (answers, asked, cause, next) in table {
+            let failure = verdict(&answers, asked);
+            assert_eq!(failure.message, format!("unhealthy: no node is in contact with a leader{cause}"));
+            assert!(failure.next.contains(next), "{failure}");
+            assert_eq!(failure.next.contains("recover"), next.starts_with("start"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn lost_history_names_recover() {
+        let lost =
+            Status { repair: Some(RepairStatus { history_lost: true, ..repair("waiting", "old_copy") }), ..leaderless(2) };
+        let failure = verdict(&[waiting(1, &[]), lost, leaderless(3)], 3);
+        assert!(failure.message.starts_with("unhealthy: history is lost"), "{failure}");
+        assert!(failure.next.contains("`stampede recover`"), "{failure}");
+    }
+
+    #[test]
+    fn diverged_node_rebuilds_itself_or_is_replaced() {
+        let failure = verdict(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
+        for part in ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"] {
+            assert!(failure.next.contains(part), "{failure}");
+        }
+    }
+}

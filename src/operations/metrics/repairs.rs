@@ -1,0 +1,47 @@
+//! Metrics of repairs and forks. The count and the times come from the data directory, so they
+//! also show a repair that began and ended between two scrapes, with a restart.
+
+use std::fmt;
+
+use super::page::{Page, as_f64};
+use crate::consensus::repair::report::RepairReport;
+use crate::proto::storage::RepairCause;
+
+/// The causes of the repairs that a data directory records.
+const CAUSES: [RepairCause; 5] =
+    [RepairCause::TornWrite, RepairCause::LostWrites, RepairCause::OldCopy, RepairCause::Corruption, RepairCause::Divergence];
+
+pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result {
+    let current = report.current.as_ref();
+    let is_waiting = current.map(|repair| repair.is_waiting);
+    page.gauges(
+        "stampede_repair_state",
+        "1 for the state of this node's repair; all 0 unless it is in repair",
+        [([("state", "waiting")], is_waiting == Some(true)), ([("state", "catching_up")], is_waiting == Some(false))]
+            .map(|(labels, is_current)| (labels, u64::from(is_current))),
+    )?;
+    page.counter(
+        "stampede_repairs",
+        "Repairs that this data directory has begun; a restart keeps the count",
+        report.history.last().map_or(0, |repair| repair.number),
+    )?;
+    let last_at_ms = |cause| {
+        let last = report.history.iter().rfind(|repair| repair.cause() == cause);
+        last.map_or(0, |repair| repair.finished_at_ms.unwrap_or(repair.started_at_ms))
+    };
+    page.gauges(
+        "stampede_repair_timestamp_seconds",
+        "Unix time at which the last repair with this cause finished, or began if it is unfinished; 0 if there is none",
+        CAUSES.map(|cause| ([("cause", cause.name())], as_f64(last_at_ms(cause)) / 1e3)),
+    )?;
+    page.gauge(
+        "stampede_history_lost",
+        "1 if this node's repair cannot finish, because no voter has the last entries that were synced",
+        u64::from(current.is_some_and(|repair| repair.is_history_lost)),
+    )?;
+    page.gauge(
+        "stampede_history_forked",
+        "1 if this node knows that two nodes have committed different entries",
+        u64::from(report.fork.is_some()),
+    )
+}

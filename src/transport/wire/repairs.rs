@@ -1,0 +1,29 @@
+//! Repairs and forks as admin API messages.
+
+use super::ms;
+use crate::consensus::repair::report::CurrentRepair;
+use crate::proto::{admin, storage};
+
+pub(crate) fn status(current: &CurrentRepair) -> admin::RepairStatus {
+    admin::RepairStatus {
+        state: if current.is_waiting { "waiting" } else { "catching_up" }.to_owned(),
+        cause: current.cause.name().to_owned(),
+        detail: current.detail.clone(),
+        waits_for: current.waits_for.clone(),
+        history_lost: current.is_history_lost,
+    }
+}
+
+pub(crate) fn repair(repair: &storage::Repair) -> admin::Repair {
+    admin::Repair {
+        number: repair.number,
+        cause: repair.cause().name().to_owned(),
+        detail: repair.detail.clone(),
+        started_at_ms: ms(repair.started_at_ms),
+        finished_at_ms: repair.finished_at_ms.map_or(0, ms),
+    }
+}
+
+pub(crate) fn fork(fork: &storage::Fork) -> admin::Fork {
+    admin::Fork { node_id: fork.node_id, other_node_id: fork.other_node_id, log_index: fork.log_index }
+}
