@@ -61,6 +61,7 @@ groups:
         expr: |
           stampede_raft_has_leader == 0
           and on (cluster, job) cluster:stampede_raft_has_leader:max == 1
+          unless on (cluster, job, instance) stampede_repair_state == 1
         for: 2m
         labels:
           severity: warning
@@ -154,16 +155,37 @@ groups:
           summary: 'Cluster {{ $labels.cluster }} is stuck in joint consensus'
           description: 'A membership change has been incomplete for 10 minutes (value {{ $value }}). Losing a majority of either the old or the new voters stops the cluster.'
           runbook_url: runbooks/StampedeJointMembershipStuck.md
+      - alert: StampedeHistoryForked
+        expr: max by (cluster, job) (stampede_history_forked) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'History of {{ $labels.cluster }} has forked'
+          description: 'Two nodes have committed different entries (value {{ $value }}). Serials may have been issued twice, and the cluster has stopped issuing.'
+          runbook_url: runbooks/StampedeHistoryForked.md
+      - alert: StampedeHistoryLost
+        expr: max by (cluster, job) (stampede_history_lost) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'History of {{ $labels.cluster }} is lost'
+          description: 'No voter has the last entries that were synced (value {{ $value }}). The cluster waits for an operator.'
+          runbook_url: runbooks/StampedeHistoryLost.md
       - alert: StampedeLedgerDiffers
-        expr: max by (cluster, job, node) (stampede_ledger_differs) == 1
+        # In a fork the digests differ too, and the minority may hold the true history.
+        expr: |
+          max by (cluster, job, node) (stampede_ledger_differs) == 1
+          unless on (cluster, job) stampede_history_forked == 1
         labels:
           severity: critical
         annotations:
           summary: 'Ledger of node {{ $labels.node }} of {{ $labels.cluster }} has diverged'
-          description: 'The ledger digest of node {{ $labels.node }} differs from that of a majority of the voters (value {{ $value }}). The node rejects all requests until it is replaced.'
+          description: 'The ledger digest of node {{ $labels.node }} differs from that of a majority of the voters (value {{ $value }}). The node rejects all requests until it has rebuilt itself or is replaced.'
           runbook_url: runbooks/StampedeLedgerDiffers.md
       - alert: StampedeLedgersDisagree
-        expr: max by (cluster, job) (stampede_ledgers_disagree) == 1
+        expr: |
+          max by (cluster, job) (stampede_ledgers_disagree) == 1
+          unless on (cluster, job) stampede_history_forked == 1
         labels:
           severity: critical
         annotations:
@@ -311,6 +333,27 @@ groups:
           summary: 'RocksDB background errors on node {{ $labels.instance }}'
           description: '{{ $value | humanize }} flushes or compactions of the {{ $labels.store }} store failed in 15 minutes. The disk is full or faulty.'
           runbook_url: runbooks/StampedeStorageErrors.md
+      - alert: StampedeNodeRepaired
+        # A repair can be over before a node's first scrape, when `increase` has nothing to compare.
+        expr: time() - (stampede_repair_timestamp_seconds > 0) < 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} needed a repair: {{ $labels.cause }}'
+          description: 'The node began or finished a repair {{ $value | humanizeDuration }} ago, because it may have lost data. Find out why.'
+          runbook_url: runbooks/StampedeNodeRepaired.md
+      - alert: StampedeRepairStuck
+        # The state is dropped, so that a change of state does not restart the 15 minutes.
+        expr: |
+          max by (cluster, job, instance) (stampede_repair_state) == 1
+          unless on (cluster, job) (stampede_history_forked == 1 or stampede_history_lost == 1)
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Repair of node {{ $labels.instance }} of {{ $labels.cluster }} is stuck'
+          description: 'The node has been in repair for 15 minutes (value {{ $value }}). It serves no clients and is not a full voter.'
+          runbook_url: runbooks/StampedeRepairStuck.md
       - alert: StampedeStorageSilent
         expr: time() - (stampede_storage_asked_timestamp_seconds > 0) > 120
         for: 1m

@@ -40,6 +40,10 @@ tests:
       - {series: 'stampede_ledger_differs{cluster="c",job="stampede",instance="1",node="2"}', values: '0x500'}
       - {series: 'stampede_ledger_differs{cluster="c",job="stampede",instance="1",node="3"}', values: '0x500'}
       - {series: 'stampede_ledgers_disagree{cluster="c",job="stampede",instance="1"}', values: '0x500'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="waiting"}', values: '0x500'}
+      - {series: 'stampede_repair_timestamp_seconds{cluster="c",job="stampede",instance="1",cause="torn_write"}', values: '0x500'}
+      - {series: 'stampede_history_lost{cluster="c",job="stampede",instance="1"}', values: '0x500'}
+      - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'process_start_time_seconds{cluster="c",job="stampede",instance="1"}', values: '1000x500'}
       - {series: 'stampede_raft_disk_stall_step_downs_total{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'stampede_healthcheck{cluster="c",job="stampede",instance="1",name="started"}', values: '1x500'}
@@ -313,6 +317,10 @@ tests:
       - {eval_time: 8h, alertname: StampedeWritesStopped, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeWritesSlowedDown, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStorageErrors, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeNodeRepaired, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeRepairStuck, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeHistoryForked, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeHistoryLost, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStorageSilent, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeDescriptorsLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeSheddingLoad, exp_alerts: []}

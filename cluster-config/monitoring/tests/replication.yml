@@ -538,7 +538,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', node: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The ledger digest of node 3 differs from that of a majority of the voters (value 1). The node rejects all requests until it is replaced.'
+              description: 'The ledger digest of node 3 differs from that of a majority of the voters (value 1). The node rejects all requests until it has rebuilt itself or is replaced.'
               runbook_url: 'runbooks/StampedeLedgerDiffers.md'
               summary: 'Ledger of node 3 of c has diverged'
   - name: 'The two remaining nodes have different ledgers'

@@ -1,0 +1,132 @@
+# Alerts about repairs, lost history and forks.
+# Run with `promtool test rules`.
+rule_files: [../rules.yml, ../alerts.yml]
+evaluation_interval: 1m
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
+group_eval_order:
+  - stampede-cluster
+  - stampede-nodes
+  - stampede-business
+  - stampede-availability
+  - stampede-write-latency
+  - stampede-issue-latency
+  - stampede-alerts-watchdog
+  - stampede-alerts-availability
+  - stampede-alerts-replication
+  - stampede-alerts-storage
+  - stampede-alerts-load
+  - stampede-alerts-security
+  - stampede-alerts-service-levels
+  - stampede-alerts-business
+tests:
+  - name: 'A repair between two scrapes opens a ticket for an hour'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_repair_timestamp_seconds{cluster="c",job="stampede",instance="1",cause="torn_write"}', values: '0x10 630x70'}
+      - {series: 'stampede_repair_timestamp_seconds{cluster="c",job="stampede",instance="1",cause="corruption"}', values: '0x81'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="waiting"}', values: '0x81'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: StampedeNodeRepaired, exp_alerts: []}
+      - eval_time: 11m
+        alertname: StampedeNodeRepaired
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cause: 'torn_write', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The node began or finished a repair 30s ago, because it may have lost data. Find out why.'
+              runbook_url: 'runbooks/StampedeNodeRepaired.md'
+              summary: 'Node 1 of c needed a repair: torn_write'
+      - eval_time: 70m
+        alertname: StampedeNodeRepaired
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cause: 'torn_write', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The node began or finished a repair 59m 30s ago, because it may have lost data. Find out why.'
+              runbook_url: 'runbooks/StampedeNodeRepaired.md'
+              summary: 'Node 1 of c needed a repair: torn_write'
+      - {eval_time: 71m, alertname: StampedeNodeRepaired, exp_alerts: []}
+      - {eval_time: 30m, alertname: StampedeRepairStuck, exp_alerts: []}
+  - name: 'A repair before the first scrape of a node opens a ticket'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_repair_timestamp_seconds{cluster="c",job="stampede",instance="1",cause="old_copy"}', values: '_x10 570x10'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: StampedeNodeRepaired, exp_alerts: []}
+      - eval_time: 10m
+        alertname: StampedeNodeRepaired
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cause: 'old_copy', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The node began or finished a repair 30s ago, because it may have lost data. Find out why.'
+              runbook_url: 'runbooks/StampedeNodeRepaired.md'
+              summary: 'Node 1 of c needed a repair: old_copy'
+  - name: 'A long repair pages whatever its states; a short one does not, and is not called a partition'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="waiting"}', values: '0x4 1x9 0x30'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="catching_up"}', values: '0x14 1x15 0x14'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="2",state="waiting"}', values: '0x4 1x9 0x30'}
+      - {series: 'stampede_raft_has_leader{cluster="c",job="stampede",instance="1"}', values: '1x4 0x9 1x30'}
+      - {series: 'stampede_raft_has_leader{cluster="c",job="stampede",instance="3"}', values: '1x45'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: StampedeNodeWithoutLeader, exp_alerts: []}
+      - {eval_time: 19m, alertname: StampedeRepairStuck, exp_alerts: []}
+      - eval_time: 21m
+        alertname: StampedeRepairStuck
+        exp_alerts:
+          - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The node has been in repair for 15 minutes (value 1). It serves no clients and is not a full voter.'
+              runbook_url: 'runbooks/StampedeRepairStuck.md'
+              summary: 'Repair of node 1 of c is stuck'
+      - {eval_time: 32m, alertname: StampedeRepairStuck, exp_alerts: []}
+  - name: 'Lost history pages once, in place of the stuck repairs'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="waiting"}', values: '1x30'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="2",state="waiting"}', values: '1x30'}
+      - {series: 'stampede_history_lost{cluster="c",job="stampede",instance="1"}', values: '0x4 1x25'}
+      - {series: 'stampede_history_lost{cluster="c",job="stampede",instance="2"}', values: '0x4 1x25'}
+      - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="1"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StampedeHistoryLost, exp_alerts: []}
+      - eval_time: 5m
+        alertname: StampedeHistoryLost
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'No voter has the last entries that were synced (value 1). The cluster waits for an operator.'
+              runbook_url: 'runbooks/StampedeHistoryLost.md'
+              summary: 'History of c is lost'
+      - {eval_time: 20m, alertname: StampedeRepairStuck, exp_alerts: []}
+      - {eval_time: 20m, alertname: StampedeHistoryForked, exp_alerts: []}
+  - name: 'A fork that one node knows of pages, and silences divergence only in its own cluster'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="1"}', values: '0x4 1x25'}
+      - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="2"}', values: '0x30'}
+      - {series: 'stampede_ledger_differs{cluster="c",job="stampede",instance="2",node="1"}', values: '0x4 1x25'}
+      - {series: 'stampede_ledgers_disagree{cluster="c",job="stampede",instance="2"}', values: '0x4 1x25'}
+      - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="2",state="waiting"}', values: '1x30'}
+      - {series: 'stampede_history_forked{cluster="d",job="stampede",instance="1"}', values: '0x30'}
+      - {series: 'stampede_ledger_differs{cluster="d",job="stampede",instance="1",node="3"}', values: '0x9 1x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StampedeHistoryForked, exp_alerts: []}
+      - eval_time: 5m
+        alertname: StampedeHistoryForked
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Two nodes have committed different entries (value 1). Serials may have been issued twice, and the cluster has stopped issuing.'
+              runbook_url: 'runbooks/StampedeHistoryForked.md'
+              summary: 'History of c has forked'
+      - {eval_time: 6m, alertname: StampedeLedgerDiffers, exp_alerts: []}
+      - {eval_time: 6m, alertname: StampedeLedgersDisagree, exp_alerts: []}
+      - {eval_time: 20m, alertname: StampedeRepairStuck, exp_alerts: []}
+      - eval_time: 20m
+        alertname: StampedeLedgerDiffers
+        exp_alerts:
+          - exp_labels: {severity: 'critical', node: '3', cluster: 'd', job: 'stampede'}
+            exp_annotations:
+              description: 'The ledger digest of node 3 differs from that of a majority of the voters (value 1). The node rejects all requests until it has rebuilt itself or is replaced.'
+              runbook_url: 'runbooks/StampedeLedgerDiffers.md'
+              summary: 'Ledger of node 3 of d has diverged'
