@@ -169,7 +169,7 @@ groups:
           severity: critical
         annotations:
           summary: 'History of {{ $labels.cluster }} is lost'
-          description: 'No voter has the last entries that were synced (value {{ $value }}). The cluster waits for an operator.'
+          description: 'No node has all writes that may have been acknowledged (value {{ $value }}). The cluster waits for an operator.'
           runbook_url: runbooks/StampedeHistoryLost.md
       - alert: StampedeLedgerDiffers
         # In a fork the digests differ too, and the minority may hold the true history.

@@ -141,7 +141,7 @@ fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> 
     if let Some(repair) = &report.current {
         let progress = match (repair.is_history_lost, repair.is_waiting) {
             (true, _) => format!("but {}", repairs::HISTORY_LOST),
-            (false, true) => "and waits for a leader or for all voters".to_owned(),
+            (false, true) => "and waits for a leader or for all members".to_owned(),
             (false, false) => "and is catching up".to_owned(),
         };
         return Some(format!("this node is in repair ({}), {progress}", repair.cause.name()));

@@ -1,7 +1,7 @@
 //! Verdicts on forks and on nodes in repair, for `status` and `health`.
 //!
-//! A node in repair can look uninitialised, partitioned or diverged, and so can the nodes of a fork.
-//! The advice for those conditions would discard data, so these verdicts come first.
+//! A node in repair can look uninitialised, partitioned or diverged, and so can the nodes of a
+//! fork. The advice for those conditions would discard data, so these verdicts come first.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::proto::admin::{Fork, GetStatusResponse};
 
 pub(super) const WAIT: &str = "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
 pub(super) const COMPARE: &str = "keep every node's data, and list the orders of each history with `stampede recover compare`";
-pub(super) const HISTORY_LOST: &str = "history is lost: all voters respond, and none has the last entries that were synced";
+pub(super) const HISTORY_LOST: &str = "history is lost: no node has all writes that may have been acknowledged";
 
 pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String {
     format!("the history has forked: nodes {node} and {other_node} have committed different entries by log index {log_index}")
@@ -76,8 +76,8 @@ pub(super) fn cause_of_no_leader(
     }
     let down = &awaited - &responding;
     let next = if down.is_empty() {
-        let next = cause_at(&awaited).map_or("check the network between the voters", |cause| &cause.next_step);
-        format!("the repair needs every voter to respond on its peer port: {next}")
+        let next = cause_at(&awaited).map_or("check the network between the members", |cause| &cause.next_step);
+        format!("the repair needs every member to respond on its peer port: {next}")
     } else {
         format!(
             "start or reconnect {}, which loses nothing; if {} gone for good, `stampede recover` is the way on",

@@ -36,7 +36,7 @@ pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result 
     )?;
     page.gauge(
         "stampede_history_lost",
-        "1 if this node's repair cannot finish, because no voter has the last entries that were synced",
+        "1 if this node's repair cannot finish, because no node has all writes that may have been acknowledged",
         u64::from(current.is_some_and(|repair| repair.is_history_lost)),
     )?;
     page.gauge(

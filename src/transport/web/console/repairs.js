@@ -27,7 +27,7 @@ export function historyNotice({ members }) {
   return notice(
     "bad",
     "History is lost.",
-    "No voter has the last entries that were synced. Keep every node's data: the way on is ",
+    "No node has all writes that may have been acknowledged. Keep every node's data: the way on is ",
     el("code", {}, "stampede recover"),
     ".",
   );
