@@ -3,3 +3,12 @@
 
 pub use crate::consensus::repair::report::{CurrentRepair, RepairReport};
 pub use crate::input::metrics_page::MetricsPage;
+use crate::storage::{LedgerScan, StorageError};
+
+/// Describes each index that differs from the records.
+///
+/// # Errors
+/// A record could not be read.
+pub fn index_faults(scan: &LedgerScan) -> Result<Vec<String>, StorageError> {
+    Ok(scan.index_faults()?.iter().map(ToString::to_string).collect())
+}

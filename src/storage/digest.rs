@@ -15,7 +15,7 @@
 //! lost write, a bit flip that passed RocksDB's checksums, a non-deterministic rule, or a snapshot
 //! install that left data behind. It does not detect:
 //!
-//! - errors in indexes, which are derived from the records;
+//! - errors in indexes, which are derived from the records (`ledger/indexes/check.rs`);
 //! - corruption of a record that is never read again, until a scan (`LedgerScan`) reads it;
 //! - forgery. An attacker who can choose records can make their hashes sum to any value, so
 //!   authenticity depends on protecting the disk and the peer connections.

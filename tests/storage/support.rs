@@ -164,14 +164,23 @@ impl Twin {
         entries.iter().map(apply).collect()
     }
 
-    /// Writes an entry's records as release 0.1.0 does, through the write-ahead log. Of the indexes,
-    /// it writes those of documents and of refunds due.
+    /// Writes an entry's records and indexes as release 0.1.0 does, through the write-ahead log.
     pub(crate) fn apply_as_released(&mut self, db: &rocksdb::DB, entry: &CommittedEntry) {
         let Ok(applied) = apply_entry(&mut Overlay::new(&self.ledger), &mut self.meta, entry);
         let mut batch = rocksdb::WriteBatch::default();
         applied.records.iter().chain([&applied.audit]).for_each(|record| batch.put(&record.key, &record.value));
         for edit in &applied.edits {
             match &edit.after {
+                Change::Order(it) => {
+                    if it.is_awaiting_payment() {
+                        batch.put(keys::expiry(it.expires_at, it.id), []);
+                    } else {
+                        batch.delete(keys::expiry(it.expires_at, it.id));
+                    }
+                    if let Some(issue) = it.issue() {
+                        batch.put(keys::holder(it.series, issue.first), keys::holder_value(it.id, it.quantity.get()));
+                    }
+                }
                 Change::Stamping(it) => batch.put(keys::document(it.series, it.number), it.document.as_bytes()),
                 Change::Refund(it) if it.settled.is_none() => batch.put(keys::refund_due(it.due), keys::refund(&it.payment)),
                 Change::Refund(it) => batch.delete(keys::refund_due(it.due)),
@@ -207,12 +216,13 @@ pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     assert!(view.refunds_due_by_reason().by_reason().eq(expected), "{:?}", view.refunds_due_by_reason());
 }
 
-/// Checks the ledger's metadata against its contents.
+/// Checks the ledger's metadata and indexes against its records.
 pub(crate) fn assert_sound(ledger: &RocksLedger) {
     let scan = ledger.scan();
     assert_eq!(scan.digest().unwrap(), scan.meta().digest);
     assert_eq!(ledger.meta(), *scan.meta());
     assert_refunds_due_counted(ledger);
+    assert_eq!(stampede::testing::index_faults(&scan).unwrap(), [""; 0]);
 }
 
 /// The files of `dir` with this extension, in the order of their names.

@@ -3,7 +3,8 @@
 //! The command replays the audit records locally from the first entry, and checks every invariant
 //! on the resulting ledger. The node recomputes the digest of its records on disk as of one log
 //! index. If the replayed ledger has the same digest at that index, its records equal the node's
-//! byte for byte, so the results apply to the node too.
+//! byte for byte, so the results apply to the node too. The digest does not cover the node's
+//! indexes, so the node compares those with its records.
 //!
 //! With a state folder, the records that an earlier run replayed are not fetched. The node's digest
 //! still covers them, because the node follows its whole audit chain to compute it.
@@ -22,15 +23,21 @@ use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
 use crate::storage::offline::{Replayed, Verifier, VerifyError};
 
 const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
+const REPAIR_INDEXES: &str = "stop the node, and run `stampede repair indexes --data-dir DIR` on its data directory";
 
 pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Failure> {
     let mut verifier = replay.open()?;
-    let result = check(global, &mut verifier).await;
-    conclude(verifier, result)
+    let scan = match header(global).await {
+        Ok(scan) => scan,
+        Err(failure) => return conclude(verifier, Err(failure)),
+    };
+    let result = check(global, &scan, &mut verifier).await;
+    // A faulty index says nothing against the history, so the state folder keeps its replay.
+    conclude(verifier, result)?;
+    check_indexes(&scan)
 }
 
-async fn check(global: &Global, verifier: &mut Verifier) -> Result<(), Failure> {
-    let scan = header(global).await?;
+async fn check(global: &Global, scan: &ScanHeader, verifier: &mut Verifier) -> Result<(), Failure> {
     let mut digest_there = None;
     let streamed = stream_records(global, verifier.first_needed(), |record| {
         if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index {
@@ -43,7 +50,8 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<(), Failure> 
     verifier.flush().map_err(replay_failed)?;
     streamed?;
     let Replayed { meta, violations, .. } = verifier.check().map_err(replay_failed)?;
-    check_not_behind(&scan, verifier.resumed_after())?;
+    check_not_behind(scan, verifier.resumed_after())?;
+    let index_faults = scan.index_check.iter().flat_map(|check| check.faults.clone());
     output::print_record(
         global.output,
         vec![
@@ -55,10 +63,11 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<(), Failure> 
             ("digest_scanned", json!(scan.scanned_digest)),
             ("digest_replayed", json!(digest_there)),
             ("audit_head", json!(meta.audit_head.to_string())),
-            ("violations", violations.iter().map(|violation| json!(violation.to_string())).collect()),
+            ("indexes_checked", json!(scan.index_check.is_some())),
+            ("violations", violations.iter().map(ToString::to_string).chain(index_faults).collect()),
         ],
     );
-    check_result(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
+    check_result(scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
 }
 
 fn failed(message: String) -> Failure {
@@ -85,6 +94,21 @@ fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<Str
         return Err(failed(format!("node {node}'s stored records differ from the replayed history, at log index {index}")));
     }
     violation.map_or(Ok(()), |violation| Err(failed(violation)))
+}
+
+fn check_indexes(scan: &ScanHeader) -> Result<(), Failure> {
+    let node = scan.node_id;
+    match &scan.index_check {
+        None => {
+            output::note_lines(&format!("warning: node {node} did not check its indexes: that needs release 0.3.0 or later"))
+        }
+        Some(check) if check.faults.is_empty() => {}
+        Some(check) => {
+            let message = format!("on node {node}, at log index {}, {}", scan.applied_index, check.faults.join("; "));
+            return Err(Failure::new(Code::VerificationFailed, message, REPAIR_INDEXES));
+        }
+    }
+    Ok(())
 }
 
 /// Reads only the header of a scan. The node digests all records before it sends the first one, so
@@ -120,7 +144,7 @@ mod tests {
             applied_index: 7,
             digest: kept.to_owned(),
             scanned_digest: scanned.to_owned(),
-            totals: None,
+            ..ScanHeader::default()
         };
         assert!(check_result(&scan("a", "a"), Some("a"), None).is_ok());
         for (scan, replayed, violation) in [

@@ -19,8 +19,8 @@ pub(super) enum CheckCommand {
     /// Check that money, serial numbers, refunds and stamps add up on a running node
     ///
     /// Reads the node's whole ledger and history, and needs local disk space for a copy of the
-    /// ledger. Exits with 12 if an invariant is violated. Checks only the first node of
-    /// --admin that responds, so run it once for each node.
+    /// ledger. Exits with 12 if an invariant is violated, or an index differs from the records.
+    /// Checks only the first node of --admin that responds, so run it once for each node.
     Invariants(ReplayArgs),
 }
 

@@ -44,9 +44,7 @@ impl Generation {
     /// generations that a crash left behind.
     pub(super) fn open_current(ledger_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
         create_dir(ledger_dir)?;
-        let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Self::create(ledger_dir, memory) };
-        let text = String::from_utf8_lossy(&bytes);
-        let number = text.trim_end().parse().map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))?;
+        let Some(number) = current_number(ledger_dir)? else { return Self::create(ledger_dir, memory) };
         recovery::cut_wal_at_first_gap(&Self::existing_path(ledger_dir, number)?, ledger_dir, options())?;
         let named = Self::open(ledger_dir, number, memory)?;
         remove_others(ledger_dir, number)?;
@@ -75,6 +73,11 @@ impl Generation {
 
     pub(super) fn path(ledger_dir: &Path, number: u64) -> PathBuf {
         ledger_dir.join(number.to_string())
+    }
+
+    /// Returns the directory of the generation that `CURRENT` names, and changes nothing.
+    pub(super) fn current_path(ledger_dir: &Path) -> Result<PathBuf, StorageError> {
+        Self::existing_path(ledger_dir, current_number(ledger_dir)?.ok_or_else(|| corrupt("ledger", "CURRENT is missing"))?)
     }
 
     /// Opens an existing generation. It never creates one, because an empty database here would be
@@ -163,6 +166,12 @@ pub(in crate::storage) fn reject_leftover_files(database: &Path) -> Result<(), S
         return Err(corrupt("a database", format_args!("{} has {name}, but no {CURRENT}", database.display())));
     }
     Ok(())
+}
+
+fn current_number(ledger_dir: &Path) -> Result<Option<u64>, StorageError> {
+    let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Ok(None) };
+    let text = String::from_utf8_lossy(&bytes);
+    text.trim_end().parse().map(Some).map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))
 }
 
 fn list_generations(ledger_dir: &Path) -> Result<Vec<u64>, StorageError> {

@@ -70,6 +70,9 @@ use crate::proto::storage::SnapshotManifest;
 use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
 
 pub(super) use generation::{Generation, reject_leftover_files};
+pub(crate) use indexes::check::IndexFault;
+pub(super) use indexes::check::index_faults_of_checkpoint;
+pub(super) use indexes::repair::{examine_indexes, rebuild_indexes};
 pub(super) use scan::digest_of_checkpoint;
 use view::PublishedState;
 use worker::{Job, SharedWorker, Worker};

@@ -115,9 +115,14 @@ pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
 
 /// Computes the digest of a checkpoint without modifying `dir`.
 pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
+    digest_of(&open_checkpoint(dir)?)
+}
+
+/// Opens a closed database for reading, without modifying `dir`.
+pub(super) fn open_checkpoint(dir: &Path) -> Result<DB, StorageError> {
     let mut options = super::generation::options();
     options.set_max_open_files(crate::limits::SNAPSHOT_OPEN_FILES_MAX);
-    digest_of(&DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?)
+    DB::open_for_read_only(&options, dir, false).map_err(rocks("open a ledger for reading"))
 }
 
 fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {

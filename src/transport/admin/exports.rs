@@ -29,13 +29,16 @@ pub(crate) fn send_scan(
     sender: &ResponseSender<admin::ScanLedgerResponse>,
 ) -> Result<Result<(), Status>, StorageError> {
     let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
-    let meta = scan.meta();
+    let (meta, scanned_digest) = (scan.meta(), scan.digest()?);
+    // Only intact records say what the indexes should hold. A drill's digest covers too few.
+    let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
     let header = Item::Header(admin::ScanHeader {
         node_id,
         applied_index: meta.applied.map_or(0, |applied| applied.index),
         digest: meta.digest.to_string(),
-        scanned_digest: scan.digest()?.to_string(),
+        scanned_digest: scanned_digest.to_string(),
         totals: Some(wire::totals(&Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? })),
+        index_check: index_faults.map(|faults| admin::IndexCheck { faults: faults.iter().map(ToString::to_string).collect() }),
     });
     let mut sent = send(header);
     if sent.is_err() {

@@ -5,6 +5,7 @@ mod clerk;
 mod commands;
 mod diagnostics;
 mod finance;
+mod indexes;
 mod operators;
 mod people;
 mod reconcile;

@@ -35,16 +35,20 @@ impl Entry {
     }
 
     pub(super) fn put(self, buffer: &WriteBuffer, drill: Option<DrillId>, account: &AccountId, issued: Place) {
-        let key = keys::in_ledger(drill, keys::issued_order(account, issued));
+        self.with_value(|value| buffer.put(&keys::in_ledger(drill, keys::issued_order(account, issued)), value));
+    }
+
+    /// Passes the stored form to `write`.
+    pub(super) fn with_value<T>(self, write: impl FnOnce(&[u8]) -> T) -> T {
         match self {
             Self::Unused(Unused { order, series, stamps }) => {
                 let mut value = [0; 23];
                 value[..16].copy_from_slice(order.as_bytes());
                 value[16..19].copy_from_slice(series.as_bytes());
                 value[19..].copy_from_slice(&stamps.to_be_bytes());
-                buffer.put(&key, &value);
+                write(&value)
             }
-            Self::Spent { other_end } => buffer.put(&key, &keys::place(other_end)),
+            Self::Spent { other_end } => write(&keys::place(other_end)),
         }
     }
 
@@ -95,6 +99,55 @@ pub(super) fn join_runs<'a>(
         }
     }
     Ok(())
+}
+
+/// Checks the links of the runs, given all entries of one ledger in key order. Links depend on the
+/// order in which orders were spent, so the records do not determine them.
+#[derive(Default)]
+pub(super) struct RunCheck {
+    run: Option<Run>,
+    is_broken: bool,
+}
+
+/// Stored places compare like the places themselves.
+type StoredPlace = [u8; keys::PLACE_BYTES];
+
+struct Run {
+    account_prefix: Vec<u8>,
+    first: StoredPlace,
+    first_link: StoredPlace,
+    last: StoredPlace,
+    last_link: StoredPlace,
+}
+
+impl RunCheck {
+    /// Takes the next entry, and returns the value that it would have as a run of its own.
+    pub(super) fn unlink<'a>(&mut self, key: &'a [u8], value: &'a [u8]) -> &'a [u8] {
+        let (Some((prefix, issued)), Ok(link)) = (key.split_last_chunk(), StoredPlace::try_from(value)) else {
+            self.end_run();
+            return value;
+        };
+        if let Some(run) = self.run.as_mut().filter(|run| run.account_prefix == prefix) {
+            // An entry inside a run keeps a link to an end of the shorter run that it was in.
+            self.is_broken |= !(run.first..=run.first_link).contains(&link);
+            (run.last, run.last_link) = (*issued, link);
+        } else {
+            self.end_run();
+            self.run =
+                Some(Run { account_prefix: prefix.to_vec(), first: *issued, first_link: link, last: *issued, last_link: link });
+        }
+        issued
+    }
+
+    fn end_run(&mut self) {
+        self.is_broken |= self.run.take().is_some_and(|run| run.first_link != run.last || run.last_link != run.first);
+    }
+
+    /// Returns whether all links are right.
+    pub(super) fn finish(mut self) -> bool {
+        self.end_run();
+        !self.is_broken
+    }
 }
 
 /// Walks over the orders of one account that have unused stamps, oldest issue first.

@@ -3,10 +3,15 @@
 //! They derive from the records alone, and the state digest does not cover them. So they exist at
 //! every feature level, also for records that release 0.1.0 wrote (`rebuild`). Placing an order and
 //! issuing it only append to them, and read nothing.
+//!
+//! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
 
+pub(super) mod check;
+mod derive;
 mod issued;
 mod reads;
 pub(super) mod rebuild;
+pub(super) mod repair;
 
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};

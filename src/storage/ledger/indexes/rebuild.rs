@@ -5,18 +5,17 @@
 //! rollback or a snapshot from such a node, they are built again. That release removes no record,
 //! so the build overwrites every stale entry, and an interrupted build can simply run again.
 
+use rocksdb::DB;
+
+use super::derive::{Index, for_each_entry, for_each_row};
 use super::issued::Entry;
-use super::{add_order, add_payment, add_stamping, stamping_without_order};
-use crate::domain::{DrillId, Order, Place};
-use crate::storage::codec::{decode_order, decode_payment, decode_stamping};
-use crate::storage::files::rocks;
+use crate::domain::{DrillId, Place};
 use crate::storage::keys::{self, Table};
 use crate::storage::ledger::buffer::WriteBuffer;
 use crate::storage::ledger::flush::flush;
 use crate::storage::ledger::generation::Generation;
 use crate::storage::ledger::scan::all_drills;
 use crate::storage::ledger::source::{ReadSource, Records};
-use crate::storage::ledger::view;
 use crate::storage::{LedgerMeta, StorageError};
 
 pub(in crate::storage::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) {
@@ -25,89 +24,85 @@ pub(in crate::storage::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &Led
     }
 }
 
-/// Blocks for a scan of all orders, payments and stampings if the indexes are incomplete.
+pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageError> {
+    let Some(applied) = meta.applied else { return Ok(true) };
+    Ok(db.find(keys::INDEXED_THROUGH, |marked| marked == applied.index.to_be_bytes())? == Some(true))
+}
+
+/// Blocks for a scan of the records if the indexes are incomplete.
 pub(in crate::storage::ledger) fn complete(generation: &Generation, meta: &LedgerMeta) -> Result<(), StorageError> {
-    let (source, Some(applied)) = (&**generation, meta.applied) else { return Ok(()) };
-    if source.find(keys::INDEXED_THROUGH, |marked| marked == applied.index.to_be_bytes())? == Some(true) {
+    if is_complete(generation, meta)? {
         return Ok(());
     }
-    tracing::info!(event = "indexes_building", applied = applied.index, "indexing the ledger by account and by order");
-    for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
-        index_orders(generation, drill)?;
-        link_runs(generation, drill)?;
-        index_stampings(generation, drill)?;
-        scan(generation, drill, Table::Payments, |buffer, _, value| {
-            add_payment(buffer, drill, &decode_payment(value)?);
-            Ok(())
-        })?;
-    }
+    let applied = meta.applied.unwrap_or_default().index;
+    tracing::info!(event = "indexes_building", applied, "indexing the ledger by account and by order");
+    write_indexes(generation, Index::is_built_at_start)?;
     let buffer = WriteBuffer::default();
     mark_complete(&buffer, meta);
     flush(generation, &buffer)
 }
 
-/// Visits a table in key order, and flushes what `visit` writes.
-fn scan(
-    generation: &Generation,
-    drill: Option<DrillId>,
-    table: Table,
-    mut visit: impl FnMut(&WriteBuffer, &[u8], &[u8]) -> Result<(), StorageError>,
-) -> Result<(), StorageError> {
-    let (mut buffer, mut cursor) =
-        (WriteBuffer::default(), Records { source: &**generation, drill }.scan(table.start(), table.end()));
-    cursor.seek_to_first();
-    while let Some((key, value)) = cursor.item() {
-        visit(&buffer, key, value)?;
-        if buffer.size_bytes() >= generation.memory.ledger_buffer_bytes() {
-            flush(generation, &std::mem::take(&mut buffer))?;
+/// Writes every entry of the wanted indexes, and deletes none.
+pub(super) fn write_indexes(generation: &Generation, is_wanted: impl Fn(Index) -> bool) -> Result<(), StorageError> {
+    let (source, mut writer) = (&**generation, Writer::new(generation));
+    for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
+        let put = |key: &[u8], value: &[u8]| if is_wanted(Index::of(key)) { writer.put(key, value) } else { Ok(()) };
+        for_each_entry(&Records { source, drill }, put)?;
+        writer.flush()?;
+        if is_wanted(Index { is_of_drills: drill.is_some(), tag: Table::IssuedOrders as u8 }) {
+            link_runs(generation, drill)?;
         }
-        cursor.next();
     }
-    cursor.status().map_err(rocks("scan the ledger"))?;
-    flush(generation, &buffer)
-}
-
-/// Leaves each spent order as a run of its own.
-fn index_orders(generation: &Generation, drill: Option<DrillId>) -> Result<(), StorageError> {
-    scan(generation, drill, Table::Orders, |buffer, _, value| {
-        let order = decode_order(value)?;
-        add_order(buffer, drill, &order);
-        if let Some(issue) = order.issue() {
-            let entry = if order.unused_stamps() > 0 { Entry::of(&order) } else { Entry::Spent { other_end: issue.place } };
-            entry.put(buffer, drill, &order.account, issue.place);
-        }
-        Ok(())
-    })
+    Ok(())
 }
 
 /// Extends a run by each spent order that follows it.
 fn link_runs(generation: &Generation, drill: Option<DrillId>) -> Result<(), StorageError> {
+    let mut writer = Writer::new(generation);
     // The key and the place of the run's first order.
     let mut run: Option<(Vec<u8>, Place)> = None;
-    scan(generation, drill, Table::IssuedOrders, |buffer, key, value| {
+    for_each_row(&Records { source: &**generation, drill }, Table::IssuedOrders, |key, value| {
         let issued = keys::decode_place(key)?;
         let account_bytes = |key: &[u8]| key.len() - keys::PLACE_BYTES;
         match (Entry::decode(value)?, &run) {
             (Entry::Unused(_), _) => run = None,
             (Entry::Spent { .. }, Some((start, first))) if start[..account_bytes(start)] == key[..account_bytes(key)] => {
-                buffer.put(&keys::in_ledger(drill, start.clone()), &keys::place(issued));
-                buffer.put(&keys::in_ledger(drill, key.to_vec()), &keys::place(*first));
+                writer.put(&keys::in_ledger(drill, start.clone()), &keys::place(issued))?;
+                writer.put(&keys::in_ledger(drill, key.to_vec()), &keys::place(*first))?;
             }
             (Entry::Spent { .. }, _) => run = Some((key.to_vec(), issued)),
         }
         Ok(())
-    })
+    })?;
+    writer.flush()
 }
 
-fn index_stampings(generation: &Generation, drill: Option<DrillId>) -> Result<(), StorageError> {
-    let (records, mut order) = (Records { source: &**generation, drill }, None::<Order>);
-    scan(generation, drill, Table::Stampings, |buffer, _, value| {
-        let stamping = decode_stamping(value)?;
-        // The stampings of one order are adjacent.
-        if order.as_ref().is_none_or(|order| order.id != stamping.order) {
-            order = view::order(&records, stamping.order)?;
-        }
-        add_stamping(buffer, drill, &order.as_ref().ok_or_else(stamping_without_order)?.account, &stamping);
-        Ok(())
-    })
+/// A write buffer that flushes itself when it is full.
+pub(super) struct Writer<'a> {
+    generation: &'a Generation,
+    buffer: WriteBuffer,
+}
+
+impl<'a> Writer<'a> {
+    pub(super) fn new(generation: &'a Generation) -> Self {
+        Self { generation, buffer: WriteBuffer::default() }
+    }
+
+    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
+        self.buffer.put(key, value);
+        self.flush_if_full()
+    }
+
+    pub(super) fn delete(&mut self, key: &[u8]) -> Result<(), StorageError> {
+        self.buffer.delete(key);
+        self.flush_if_full()
+    }
+
+    fn flush_if_full(&mut self) -> Result<(), StorageError> {
+        if self.buffer.size_bytes() >= self.generation.memory.ledger_buffer_bytes() { self.flush() } else { Ok(()) }
+    }
+
+    pub(super) fn flush(&mut self) -> Result<(), StorageError> {
+        flush(self.generation, &std::mem::take(&mut self.buffer))
+    }
 }

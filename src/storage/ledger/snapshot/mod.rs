@@ -10,9 +10,9 @@
 //! ```
 //! - **Build:** take a checkpoint, hash and sync the files that the previous snapshot lacks, write
 //!   the manifest, sync the directory, rename it into place, and sync the parent.
-//! - **Install:** verify the files and the state digest (`verify`), build the ledger's next
-//!   generation from the files, switch generations (see `ledger/mod.rs`), and rename `incoming-`
-//!   into place.
+//! - **Install:** verify the files, the state digest and the indexes (`verify`), build the ledger's
+//!   next generation from the files, switch generations (see `ledger/mod.rs`), and rename
+//!   `incoming-` into place.
 //! - **Remove:** rename to `removing-`, then delete, so that a directory with a final name is
 //!   always complete.
 //!
@@ -73,8 +73,8 @@ struct Shared {
     retired: AtomicBool,
     /// Its files were compared with the manifest.
     files_verified: AtomicBool,
-    /// Its records were verified against its digest. Locked during the verification.
-    digest_verified: Mutex<bool>,
+    /// Its records were compared with its digest and indexes. Locked during the verification.
+    records_verified: Mutex<bool>,
 }
 
 impl Drop for Shared {
@@ -115,7 +115,7 @@ impl RocksSnapshot {
             meta,
             retired: AtomicBool::new(retired),
             files_verified: AtomicBool::new(false),
-            digest_verified: Mutex::new(false),
+            records_verified: Mutex::new(false),
         };
         Ok(Self { shared: Arc::new(shared) })
     }
@@ -188,6 +188,10 @@ fn is_table(file: &SnapshotFile) -> bool {
     file.name.ends_with(".sst")
 }
 
+fn is_temporary(name: &str) -> bool {
+    [BUILDING, INCOMING, REMOVING].iter().any(|prefix| name.starts_with(prefix))
+}
+
 fn name_of(meta: &LedgerMeta) -> String {
     let applied = meta.applied.unwrap_or_default();
     format!("{}-{}", applied.index, applied.term)
@@ -221,7 +225,7 @@ impl Snapshots {
         let mut kept = Vec::new();
         for name in list_dir(dir)?.into_iter().filter(|name| name != RECEIVED_TABLES) {
             let path = dir.join(&name);
-            if [BUILDING, INCOMING, REMOVING].iter().any(|prefix| name.starts_with(prefix)) {
+            if is_temporary(&name) {
                 remove_dir(&path)?;
                 continue;
             }
@@ -244,6 +248,24 @@ impl Snapshots {
         };
         snapshots.retain_newest(kept);
         Ok(snapshots)
+    }
+
+    /// Returns the names of the complete snapshots in `dir`, and changes nothing.
+    pub(in crate::storage) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
+        let names = if dir.exists() { list_dir(dir)? } else { Vec::new() };
+        Ok(names.into_iter().filter(|name| !is_temporary(name)).collect())
+    }
+
+    /// Removes the snapshots of a stopped node, oldest first, so that a crash leaves the newest.
+    pub(in crate::storage) fn remove_all(self) -> Result<(), StorageError> {
+        for snapshot in self.kept.into_inner() {
+            let aside = self.dir.join(format!("{REMOVING}{}", snapshot.name()));
+            fs::rename(snapshot.dir(), &aside).map_err(io("rename a snapshot"))?;
+            sync_dir(&self.dir)?;
+            crash_point::reach("snapshot.remove.after_rename");
+            remove_dir(&aside)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn newest(&self) -> Option<RocksSnapshot> {

@@ -16,11 +16,11 @@ use crate::proto::storage::SnapshotFile;
 use crate::storage::StorageError;
 
 impl RocksSnapshot {
-    /// Streams all files, and verifies the state digest before the last chunk: a wrong one stops a
+    /// Streams all files, and verifies the records before the last chunk: a wrong digest stops a
     /// receiver of release 0.1.0. A blocking thread reads ahead, so this needs a tokio runtime.
     #[must_use]
     pub fn chunks(&self) -> ReceiverStream<Result<Bytes, StorageError>> {
-        self.stream(self.manifest().files.clone(), Self::verify_digest)
+        self.stream(self.manifest().files.clone(), Self::verify_records)
     }
 
     /// Streams the named files, for a receiver that verifies the state digest itself.

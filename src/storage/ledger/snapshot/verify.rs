@@ -1,4 +1,4 @@
-//! Verification of a snapshot against its manifest: the hash of each file, and the state digest.
+//! Verification of a snapshot: the hash of each file, the state digest, and the indexes.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
@@ -12,11 +12,12 @@ use crate::proto::storage::SnapshotFile;
 use crate::storage::StorageError;
 use crate::storage::codec::corrupt;
 use crate::storage::files::io;
-use crate::storage::ledger::digest_of_checkpoint;
+use crate::storage::ledger::{digest_of_checkpoint, index_faults_of_checkpoint};
 
 impl RocksSnapshot {
-    /// Verifies the files and the state digest, each once per snapshot. The files of a received
-    /// snapshot were verified as they arrived. Blocks for a time proportional to the ledger's size.
+    /// Verifies the files, the state digest and the indexes, each once per snapshot. The files of a
+    /// received snapshot were verified as they arrived. Blocks for a time proportional to the
+    /// ledger's size.
     ///
     /// # Errors
     /// The snapshot differs from its manifest, or cannot be read.
@@ -28,16 +29,21 @@ impl RocksSnapshot {
             }
             self.shared.files_verified.store(true, Ordering::Relaxed);
         }
-        self.verify_digest()
+        self.verify_records()
     }
 
-    /// Finds a record that was corrupted before the build, which passes every file's hash.
-    pub(super) fn verify_digest(&self) -> Result<(), StorageError> {
-        let mut is_verified = lock(&self.shared.digest_verified);
+    /// Finds a record or an index entry that was corrupted before the build, which passes every
+    /// file's hash.
+    pub(super) fn verify_records(&self) -> Result<(), StorageError> {
+        let mut is_verified = lock(&self.shared.records_verified);
         if !*is_verified {
             let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
             if scanned != promised {
                 let cause = format_args!("the manifest has digest {promised}, but the records hash to {scanned}");
+                return Err(corrupt(&format!("snapshot {}", self.name()), cause));
+            }
+            if let Some(fault) = index_faults_of_checkpoint(&self.dir())?.first() {
+                let cause = format_args!("{fault}; run `stampede repair indexes` on the node that built the snapshot");
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));
             }
             *is_verified = true;

@@ -2,29 +2,21 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::Args;
 use serde_json::json;
 
-use super::output::{self, Format, Record};
+use crate::cli::output::{self, Format, Record};
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
 use crate::storage::log::LogRepair;
 
-const RISK: &str = "\
+pub(super) const RISK: &str = "\
 If the disk damaged this write after it was synced, it may hold entries or a vote that the node acknowledged.
 Start the repaired node only while `stampede status` shows all other voters up, in one term, at one applied index.
 If too few nodes are left for that, follow the runbook StampedeStorageErrors.";
 
-#[derive(Debug, Subcommand)]
-pub(super) enum RepairCommand {
-    /// Cut a damaged last write from the Raft log, as a power cut can leave; a dry run without
-    /// --confirm
-    #[command(after_long_help = RISK)]
-    Log(LogArgs),
-}
-
 #[derive(Debug, Args)]
-pub(super) struct LogArgs {
+pub(in crate::cli) struct LogArgs {
     /// Data directory of the stopped node (its `node.data_dir`)
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
@@ -33,7 +25,7 @@ pub(super) struct LogArgs {
     confirm: Option<String>,
 }
 
-pub(super) fn run(format: Format, RepairCommand::Log(args): &RepairCommand) -> Result<(), Failure> {
+pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
     let repair = LogRepair::examine(&args.data_dir).map_err(failure)?;
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {

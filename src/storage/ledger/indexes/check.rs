@@ -1,0 +1,134 @@
+//! Consistency check of all indexes, which the state digest does not cover.
+//!
+//! For each index it compares two sums of hashes, as the digest builds them: one over the stored
+//! entries, and one over the entries that the records call for. Order does not matter to a sum, so
+//! the check needs no sorting and no memory for entries. It trusts the records: verify their digest
+//! first.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+
+use rocksdb::DB;
+
+use super::derive::{Index, for_each_entry, for_each_row};
+use super::issued::RunCheck;
+use super::rebuild;
+use crate::planted::{self, DiskBug};
+use crate::storage::keys::{self, Table};
+use crate::storage::ledger::scan::{LedgerScan, all_drills, open_checkpoint};
+use crate::storage::ledger::source::{ReadSource, Records};
+use crate::storage::ledger::view;
+use crate::storage::{StateDigest, StorageError};
+
+/// Every index, with its name in messages.
+pub(super) const INDEXES: [(Table, &str); 11] = [
+    (Table::Expiry, "unpaid orders"),
+    (Table::Holders, "stamp holders"),
+    (Table::RefundsDue, "refunds due"),
+    (Table::Documents, "stamped documents"),
+    (Table::Aliases, "payment aliases"),
+    (Table::UnpaidDrills, "drills with unpaid orders"),
+    (Table::Accounts, "orders by account"),
+    (Table::UnappliedPayments, "payments by order"),
+    (Table::PlacedOrders, "newest orders by account"),
+    (Table::IssuedOrders, "issued orders by account"),
+    (Table::AccountStampings, "stampings by account"),
+];
+
+/// An index that differs from the records.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct IndexFault {
+    pub(super) index: Index,
+    stored_entries: u64,
+    expected_entries: u64,
+}
+
+impl fmt::Display for IndexFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { index: Index { is_of_drills, tag }, stored_entries, expected_entries } = *self;
+        let name = INDEXES.iter().find(|(table, _)| *table as u8 == tag).map_or("unknown entries", |(_, name)| name);
+        write!(f, "the index of {name} (table {tag:02x}{}) ", if is_of_drills { " of the drill ledgers" } else { "" })?;
+        match stored_entries.cmp(&expected_entries) {
+            std::cmp::Ordering::Less => write!(f, "lacks entries: it has {stored_entries} of {expected_entries}"),
+            std::cmp::Ordering::Equal => write!(f, "has wrong entries"),
+            std::cmp::Ordering::Greater => write!(f, "has extra entries: {stored_entries} instead of {expected_entries}"),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Tally {
+    /// The expected entries minus the stored ones, so zero if they are the same.
+    difference: StateDigest,
+    stored_entries: u64,
+    expected_entries: u64,
+    has_broken_run: bool,
+}
+
+impl LedgerScan {
+    /// Checks the indexes of the real ledger and of every drill.
+    pub(crate) fn index_faults(&self) -> Result<Vec<IndexFault>, StorageError> {
+        faults(self.view().state())
+    }
+}
+
+/// Checks the indexes of a snapshot without modifying `dir`.
+pub(in crate::storage) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
+    faults_of_database(&open_checkpoint(dir)?)
+}
+
+/// Checks a database that no node has loaded. If release 0.1.0 wrote it last, the indexes that a
+/// load builds are rightly missing or stale.
+pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
+    let is_complete = rebuild::is_complete(db, &view::stored_meta(db)?)?;
+    Ok(faults(db)?.into_iter().filter(|fault| is_complete || !fault.index.is_built_at_start()).collect())
+}
+
+fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
+    if DiskBug::SkipIndexCheck.is_active() || planted::disables_repair() {
+        return Ok(Vec::new());
+    }
+    let mut tallies = BTreeMap::<Index, Tally>::new();
+    for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
+        let records = Records { source, drill };
+        for_each_entry(&records, |key, value| {
+            let tally = tallies.entry(Index::of(key)).or_default();
+            tally.difference.add(key, value);
+            tally.expected_entries += 1;
+            Ok(())
+        })?;
+        for (table, _) in INDEXES {
+            let index = Index { is_of_drills: drill.is_some(), tag: table as u8 };
+            subtract_stored(&records, table, tallies.entry(index).or_default())?;
+        }
+    }
+    tallies.retain(|_, tally| tally.difference != StateDigest::default() || tally.has_broken_run);
+    let fault =
+        |(index, Tally { stored_entries, expected_entries, .. })| IndexFault { index, stored_entries, expected_entries };
+    Ok(tallies.into_iter().map(fault).collect())
+}
+
+fn subtract_stored(records: &Records<'_, impl ReadSource>, table: Table, tally: &mut Tally) -> Result<(), StorageError> {
+    let mut runs = RunCheck::default();
+    for_each_row(records, table, |key, value| {
+        let value = if table == Table::IssuedOrders { runs.unlink(key, value) } else { value };
+        tally.difference.remove(&keys::in_ledger(records.drill, key.to_vec()), value);
+        tally.stored_entries += 1;
+        Ok(())
+    })?;
+    tally.has_broken_run |= !runs.finish();
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_table_outside_the_digest_is_checked() {
+        let others = [Table::Audit, Table::Corrections, Table::Drills].map(|table| table as u8);
+        let derived = (Table::Policies as u8 + 1..=Table::LAST as u8).filter(|tag| !others.contains(tag));
+        assert!(derived.eq(INDEXES.map(|(table, _)| table as u8)));
+    }
+}

@@ -1,0 +1,94 @@
+//! Derivation of every index from the records, for a check or a rebuild. It must agree with what
+//! `entry_writer` and `IndexWriter` leave after each entry.
+
+use super::issued::Entry;
+use super::{stamping_without_order, unapplied_key};
+use crate::domain::Order;
+use crate::storage::StorageError;
+use crate::storage::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
+use crate::storage::files::rocks;
+use crate::storage::keys::{self, Table};
+use crate::storage::ledger::source::{ReadSource, Records};
+use crate::storage::ledger::view;
+
+/// One index table, of the real ledger or of all drills.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Index {
+    pub(super) is_of_drills: bool,
+    pub(super) tag: u8,
+}
+
+impl Index {
+    /// Returns the index to which a stored key belongs.
+    pub(super) fn of(key: &[u8]) -> Self {
+        let is_of_drills = key[0] == Table::Drills as u8;
+        Self { is_of_drills, tag: key[if is_of_drills { keys::DRILL_PREFIX_BYTES } else { 0 }] }
+    }
+
+    /// Release 0.1.0 does not maintain these (`rebuild`).
+    pub(super) const fn is_built_at_start(self) -> bool {
+        self.tag >= Table::Accounts as u8
+    }
+}
+
+/// Visits the stored key and the value of each index entry that one ledger's records call for. A
+/// spent order is a run of its own.
+pub(super) fn for_each_entry(
+    records: &Records<'_, impl ReadSource>,
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    if let Some(drill) = records.drill
+        && view::totals(records)?.orders_awaiting_payment > 0
+    {
+        visit(&keys::unpaid_drill(drill), &[])?;
+    }
+    let mut add = |key, value: &[u8]| visit(&keys::in_ledger(records.drill, key), value);
+    for_each_row(records, Table::Orders, |_, value| of_order(&decode_order(value)?, &mut add))?;
+    for_each_row(records, Table::Payments, |key, value| {
+        let payment = decode_payment(value)?;
+        payment.alias_names().try_for_each(|alias| add(keys::alias(&alias), payment.name.payment_id.as_str().as_bytes()))?;
+        unapplied_key(None, &payment).map_or(Ok(()), |unapplied| add(unapplied, key))
+    })?;
+    for_each_row(records, Table::Refunds, |key, value| {
+        let refund = decode_refund(value)?;
+        if refund.settled.is_none() { add(keys::refund_due(refund.due), key) } else { Ok(()) }
+    })?;
+    let mut order = None::<Order>;
+    for_each_row(records, Table::Stampings, |_, value| {
+        let stamping = decode_stamping(value)?;
+        // The stampings of one order are adjacent.
+        if order.as_ref().is_none_or(|order| order.id != stamping.order) {
+            order = view::order(records, stamping.order)?;
+        }
+        let account = &order.as_ref().ok_or_else(stamping_without_order)?.account;
+        add(keys::account_stamping(account, stamping.document, stamping.place), stamping.order.as_bytes())?;
+        add(keys::document(stamping.series, stamping.number), stamping.document.as_bytes())
+    })
+}
+
+fn of_order(order: &Order, add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>) -> Result<(), StorageError> {
+    add(keys::account_order(&order.account, order.id), &[])?;
+    add(keys::placed_order(&order.account, order.placed), order.id.as_bytes())?;
+    if order.is_awaiting_payment() {
+        add(keys::expiry(order.expires_at, order.id), &[])?;
+    }
+    let Some(issue) = order.issue() else { return Ok(()) };
+    add(keys::holder(order.series, issue.first), &keys::holder_value(order.id, order.quantity.get()))?;
+    let entry = if order.unused_stamps() > 0 { Entry::of(order) } else { Entry::Spent { other_end: issue.place } };
+    entry.with_value(|value| add(keys::issued_order(&order.account, issue.place), value))
+}
+
+/// Visits a table in key order. The keys are those within its ledger.
+pub(super) fn for_each_row(
+    records: &Records<'_, impl ReadSource>,
+    table: Table,
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    let mut cursor = records.scan(table.start(), table.end());
+    cursor.seek_to_first();
+    while let Some((key, value)) = cursor.item() {
+        visit(key, value)?;
+        cursor.next();
+    }
+    cursor.status().map_err(rocks("scan the ledger"))
+}

@@ -1,0 +1,83 @@
+//! A node that has lost index entries: `check invariants` finds them, and `repair indexes` restores
+//! them.
+
+use serde_json::{Value, json};
+use stampede::storage::keys::Table;
+
+use crate::harness::{Cluster, until};
+
+fn stop(cluster: &mut Cluster, node: u64) {
+    cluster.send_sigterm(node);
+    assert!(cluster.wait(node).success());
+}
+
+fn start(cluster: &mut Cluster, node: u64) {
+    cluster.start(node);
+    cluster.until_started(node);
+    until("it has caught up", || cluster.is_serving(node) && cluster.same_digest());
+}
+
+fn delete_first_keys(cluster: &Cluster, node: u64, tables: [Table; 2]) {
+    let ledger = cluster.data_dir(node).join("ledger");
+    let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
+    let mut options = rocksdb::Options::default();
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
+    for table in tables {
+        let (key, _) = db.prefix_iterator(table.start()).next().unwrap().unwrap();
+        assert_eq!(key[0], table as u8);
+        db.delete(key).unwrap();
+    }
+}
+
+#[test]
+fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
+    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let leader = cluster.until_leader();
+    let node = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let run = |cluster: &Cluster, line: &str| cluster.json(Some(node), &line.split(' ').collect::<Vec<_>>());
+    let order = run(&cluster, "order place --series CPN --quantity 2 --account shop")["order_id"].clone();
+    run(&cluster, &format!("order pay {} --gateway manual", order.as_str().unwrap()));
+    let stamp = format!("stamp apply --account shop --sha256 {}", "ab".repeat(32));
+    let stamped = run(&cluster, &stamp);
+    let verify = format!("stamp verify {}", stamped["code"].as_str().unwrap());
+    let genuine = run(&cluster, &verify)["status"].clone();
+    until("all hold the stamp", || cluster.same_digest());
+
+    stop(&mut cluster, node);
+    delete_first_keys(&cluster, node, [Table::Holders, Table::AccountStampings]);
+    start(&mut cluster, node);
+    until("the log is purged behind a snapshot of the faulty indexes", || {
+        run(&cluster, "order place --series CPN");
+        cluster.metric(node, "stampede_raft_purged_index") > Some(0)
+    });
+    let check = |cluster: &Cluster, node| cluster.stampede_at(node, &["check", "invariants", "-o", "json"]);
+    let failed = check(&cluster, node);
+    let (shown, messages) = (serde_json::from_slice::<Value>(&failed.stdout).unwrap(), String::from_utf8_lossy(&failed.stderr));
+    let faults = json!([
+        "the index of stamp holders (table 09) lacks entries: it has 0 of 1",
+        "the index of stampings by account (table 15) lacks entries: it has 0 of 1",
+    ]);
+    assert_eq!((failed.status.code(), &shown["violations"], &shown["indexes_checked"]), (Some(12), &faults, &json!(true)));
+    assert!(messages.contains("stamp holders") && messages.contains("stampede repair indexes"), "{messages}");
+    assert!(check(&cluster, leader).status.success());
+
+    stop(&mut cluster, node);
+    let dir = cluster.data_dir(node).display().to_string();
+    let repaired = cluster.json(None, &["repair", "indexes", "--data-dir", &dir, "--confirm", "test"]);
+    assert_eq!((&repaired["outcome"], &repaired["faults"]), (&json!("rebuilt"), &faults));
+    assert_ne!(repaired["faulty_snapshots"], json!([]));
+    start(&mut cluster, node);
+    until("it has a snapshot for its purged log again", || {
+        cluster.metric(node, "stampede_raft_snapshot_index") >= cluster.metric(node, "stampede_raft_purged_index")
+    });
+    until("it leads, and so decides the replies", || {
+        cluster.stampede(&["leader", "transfer", "--to", &node.to_string()]);
+        cluster.leader() == Some(node)
+    });
+    assert_eq!(run(&cluster, &verify)["status"], genuine);
+    let again = run(&cluster, &stamp);
+    assert_eq!((&again["code"], &again["replayed"]), (&stamped["code"], &json!(true)));
+    until("all hold the same", || cluster.same_digest());
+    assert!(check(&cluster, node).status.success());
+}

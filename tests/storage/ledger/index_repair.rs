@@ -1,0 +1,261 @@
+//! Faulty indexes: their detection in a ledger and in a snapshot, and `stampede repair indexes`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::process::{self, Output};
+
+use serde_json::{Value, json};
+use stampede::domain::series::SeriesTerms;
+use stampede::domain::{Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber};
+use stampede::storage::keys::{DRILL_PREFIX_BYTES, Table};
+use stampede::storage::{DataDir, LedgerStore, RocksLedger, RocksSnapshot, StorageError, crash_point};
+use stampede::testing::index_faults;
+use tempfile::TempDir;
+use tokio_stream::StreamExt;
+
+use crate::audit::raise_level;
+use crate::log_repair::contents;
+use crate::snapshot::{ledger_with, names};
+use crate::support::{
+    Twin, assert_sound, entries, entry, open_ledger, order_id, payment_name, place_order, quantity_of, record_payment,
+    series_code, stamp_document,
+};
+
+const INDEXES: [u8; 11] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x11, 0x12, 0x13, 0x14, 0x15];
+const REFUSED: Option<i32> = Some(5);
+
+type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
+
+const LOSE: Damage = |db, key, _| db.delete(key).unwrap();
+const ADD: Damage = |db, key, value| db.put([key, &[0]].concat(), value).unwrap();
+const CHANGE: Damage = |db, key, value| {
+    let changed = value.split_last().map_or(vec![0], |(last, rest)| [rest, &[last ^ 1]].concat());
+    db.put(key, changed).unwrap();
+};
+
+/// Gives every index an entry. Orders 0, 7 and 14 are a run of spent orders.
+fn trade() -> Vec<Command> {
+    let open = |number| SeriesTerms::new(series_code(number), StampNumber::new(0).unwrap(), 99, 10_000, 3_000, [7; 8]).unwrap();
+    let mut commands = vec![Command::OpenSeries(open(0)), Command::OpenSeries(open(1)), place_order(2)];
+    for order in [0, 7, 14, 1] {
+        let price = u64::from(quantity_of(order)) * 10_000;
+        commands.extend([place_order(order), record_payment(order, order, price), stamp_document(order, order)]);
+    }
+    let details = Box::new(PaymentDetails { other_ids: vec![PaymentId::new("alias").unwrap()], ..PaymentDetails::default() });
+    let (payment, order, amount) = (payment_name(99), order_id(1), Rupiah::from_idr(1));
+    commands.push(Command::RecordDetailedPayment { payment, order, amount, details });
+    commands
+}
+
+/// The data directory of a stopped node.
+struct Stopped(TempDir);
+
+impl Stopped {
+    fn empty() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        DataDir::open(dir.path(), 1).unwrap().set_cluster("c-1", "rush").unwrap();
+        Self(dir)
+    }
+
+    /// The real ledger and one drill have traded.
+    async fn new() -> Self {
+        let (node, mut all) = (Self::empty(), entries(0, 2));
+        let in_drill = trade().into_iter().map(|command| command.in_drill(DrillId::new(1))).collect();
+        all.extend([raise_level(2, FeatureLevel::ONE), entry(3, 1, trade()), entry(4, 1, in_drill)]);
+        node.open().apply(all).await.unwrap();
+        node
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn open(&self) -> RocksLedger {
+        open_ledger(self.path()).unwrap()
+    }
+
+    fn database(&self) -> rocksdb::DB {
+        let generation = fs::read_to_string(self.path().join("ledger/CURRENT")).unwrap();
+        let mut options = rocksdb::Options::default();
+        options.set_compression_type(rocksdb::DBCompressionType::None);
+        rocksdb::DB::open(&options, self.path().join("ledger").join(generation.trim())).unwrap()
+    }
+
+    fn rows(&self) -> Rows {
+        let db = self.database();
+        db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).map(|(key, value)| (key.into(), value.into())).collect()
+    }
+
+    /// Damages the last entry of a table, in the drill or in the real ledger.
+    fn damage(&self, tag: u8, is_of_drill: bool, damage: Damage) {
+        let is_wanted = |key: &[u8]| match is_of_drill {
+            true => key[0] == Table::Drills as u8 && key[DRILL_PREFIX_BYTES] == tag,
+            false => key[0] == tag,
+        };
+        let (key, value) = self.rows().into_iter().rfind(|(key, _)| is_wanted(key)).unwrap();
+        damage(&self.database(), &key, &value);
+    }
+
+    fn command(&self, flags: &[&str]) -> process::Command {
+        let mut command = process::Command::new(env!("CARGO_BIN_EXE_stampede"));
+        command.args(["repair", "indexes", "-o", "json", "--data-dir"]).arg(self.path()).args(flags);
+        command
+    }
+
+    fn repair(&self, flags: &[&str]) -> Value {
+        let output = self.command(flags).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    fn rebuild(&self) -> Value {
+        let shown = self.repair(&["--confirm", "rush"]);
+        assert_eq!(shown["outcome"], "rebuilt");
+        shown
+    }
+
+    fn assert_refused(&self, name: &str, cause: &str) {
+        let before = contents(self.path());
+        let Output { status, stderr, .. } = self.command(&["--confirm", name]).output().unwrap();
+        let messages = String::from_utf8_lossy(&stderr);
+        assert!(status.code() == REFUSED && messages.contains(cause), "{status}: {messages}");
+        assert!(contents(self.path()) == before, "nothing is changed");
+    }
+}
+
+/// Receives a snapshot as a node does, from a sender that does not check the records.
+async fn receive(snapshot: &RocksSnapshot, target: &RocksLedger) -> RocksSnapshot {
+    let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
+    let missing: Vec<_> = receiver.missing_files().map(|file| file.name.clone()).collect();
+    let mut chunks = snapshot.chunks_of(&missing);
+    while let Some(chunk) = chunks.next().await {
+        receiver.write(chunk.unwrap()).await.unwrap();
+    }
+    receiver.finish().await.unwrap()
+}
+
+#[tokio::test]
+async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
+    let node = Stopped::new().await;
+    assert_eq!(node.repair(&[])["outcome"], "intact");
+    // A rebuild may link the inside of a run differently, so compare with a rebuilt index.
+    [false, true].into_iter().for_each(|is_of_drill| node.damage(0x14, is_of_drill, LOSE));
+    node.rebuild();
+    let intact = node.rows();
+    for (tag, is_of_drill) in INDEXES.into_iter().flat_map(|tag| [(tag, false), (tag, true)]).filter(|it| *it != (0x10, true)) {
+        for (damage, finding) in [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")] {
+            node.damage(tag, is_of_drill, damage);
+            let expected = format!("(table {tag:02x}{}) {finding}", if is_of_drill { " of the drill ledgers" } else { "" });
+            let faults = node.rebuild()["faults"].clone();
+            assert!(matches!(&faults.as_array().unwrap()[..], [fault] if fault.to_string().contains(&expected)), "{faults}");
+            assert!(node.rows() == intact, "{expected}");
+        }
+    }
+    assert_eq!(names(&node.path().join("ledger")).len(), 2, "one generation and CURRENT");
+    assert_sound(&node.open());
+}
+
+#[tokio::test]
+async fn wrong_link_in_a_run_of_spent_orders_is_found() {
+    let node = Stopped::new().await;
+    let issued: Vec<_> = node.rows().into_keys().filter(|key| key[0] == Table::IssuedOrders as u8).collect();
+    // The run is 0 to 2. The first of these links would hide the unused stamp of the fourth order.
+    for (from, to) in [(0, 3), (0, 1), (1, 3), (2, 1)] {
+        node.database().put(&issued[from], issued[to].last_chunk::<12>().unwrap()).unwrap();
+        let faults = index_faults(&node.open().scan()).unwrap();
+        assert_eq!(faults, ["the index of issued orders by account (table 14) has wrong entries"]);
+        node.rebuild();
+    }
+}
+
+#[tokio::test]
+async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() {
+    for (tag, is_of_drill) in [(0x09, false), (0x15, true)] {
+        let node = Stopped::new().await;
+        node.open().build_snapshot().await.unwrap();
+        node.damage(tag, is_of_drill, LOSE);
+        let (source, (_dir, target)) = (node.open(), ledger_with(3).await);
+        source.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
+        let (snapshot, before) = (source.build_snapshot().await.unwrap().1, target.meta());
+        let received = receive(&snapshot, &target).await;
+        let error = target.verify_received(received.clone()).await.expect_err("the receiver checks the indexes");
+        assert!(
+            matches!(&error, StorageError::Corrupt { cause, .. } if cause.contains(&format!("table {tag:02x}"))),
+            "{error}"
+        );
+        assert_eq!(target.install_snapshot(received).await, Err(error.clone()));
+        assert_eq!(target.meta(), before);
+        assert_eq!(snapshot.verify(), Err(error.clone()), "the sender finds its own copy faulty");
+        let to_first_release: Vec<_> = snapshot.chunks().collect().await;
+        assert_eq!(to_first_release.last(), Some(&Err(error)));
+        drop((source, snapshot));
+
+        assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
+        assert_eq!(names(&node.path().join("snapshots")), [""; 0]);
+        let (_, snapshot) = node.open().build_snapshot().await.unwrap();
+        target.install_snapshot(receive(&snapshot, &target).await).await.unwrap();
+        assert_sound(&target);
+    }
+}
+
+#[tokio::test]
+async fn indexes_that_the_first_release_left_missing_or_stale_are_no_fault() {
+    let (node, all, mut twin) = (Stopped::empty(), entries(5, 120), Twin::default());
+    for (round, part) in all.chunks(60).enumerate() {
+        let db = node.database();
+        part.iter().for_each(|entry| twin.apply_as_released(&db, entry));
+        // A checkpoint, as that release takes it for a snapshot.
+        let snapshot = node.path().join(format!("snapshots/{}-1", round * 60 + 59));
+        rocksdb::checkpoint::Checkpoint::new(&db).unwrap().create_checkpoint(&snapshot).unwrap();
+        drop(db);
+        assert_eq!(node.repair(&[])["outcome"], "intact");
+        fs::remove_dir_all(snapshot).unwrap();
+        // The indexes that it does maintain are checked.
+        node.damage(Table::Holders as u8, false, LOSE);
+        assert_eq!(node.rebuild()["faults"].as_array().unwrap().len(), 1);
+        assert_sound(&node.open());
+    }
+}
+
+#[tokio::test]
+async fn dry_run_and_refusals_change_nothing() {
+    let node = Stopped::new().await;
+    node.damage(Table::Holders as u8, false, LOSE);
+    node.open().build_snapshot().await.unwrap();
+    let before = contents(node.path());
+    let faults = ["the index of stamp holders (table 09) lacks entries: it has 3 of 4"];
+    let expected = json!({"node": 1, "cluster": "rush", "outcome": "dry_run", "faults": faults, "faulty_snapshots": ["4-1"]});
+    assert_eq!(node.repair(&[]), expected);
+    assert!(contents(node.path()) == before);
+
+    node.assert_refused("other", "belongs to cluster \"rush\"");
+    let running = DataDir::open(node.path(), 1).unwrap();
+    node.assert_refused("rush", "in use by another process");
+    drop(running);
+    node.damage(Table::Stampings as u8, false, LOSE);
+    node.assert_refused("rush", "its records hash to");
+    Stopped(tempfile::tempdir().unwrap()).assert_refused("rush", "is not a data directory");
+}
+
+#[tokio::test]
+async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeated() {
+    for (point, faults_left) in [("ledger.flush.after_ingest", 1), ("snapshot.remove.after_rename", 0)] {
+        let node = Stopped::new().await;
+        node.open().build_snapshot().await.unwrap();
+        node.damage(Table::Holders as u8, false, LOSE);
+        let ledger = node.open();
+        ledger.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
+        ledger.build_snapshot().await.unwrap();
+        let before = index_faults(&ledger.scan()).unwrap();
+        drop(ledger);
+
+        let output = node.command(&["--confirm", "rush"]).env(crash_point::VARIABLE, point).output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stderr).contains(&format!("crash point {point}")), "{output:?}");
+        assert_eq!(node.repair(&[])["faults"], json!(before[..faults_left]));
+        assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
+        assert_eq!(node.repair(&[])["outcome"], "intact");
+        assert_sound(&node.open());
+    }
+}
