@@ -1,6 +1,7 @@
 //! Storage without a running node: reading a stopped node's history, verifying a history, writing
-//! the first directory of a restored cluster, and preparing a damaged directory for its repair.
+//! the first directory of a restored cluster, and repairing a damaged one.
 
+mod index_repair;
 mod kept_files;
 mod restored;
 mod scratch;
@@ -8,6 +9,7 @@ mod self_repair;
 mod stopped;
 mod verifier;
 
+pub(crate) use index_repair::IndexRepair;
 pub use restored::{RestoredDir, is_restore_vote};
 pub use scratch::ScratchDir;
 pub(crate) use self_repair::SelfRepair;

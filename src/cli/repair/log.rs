@@ -2,29 +2,22 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::Args;
 use serde_json::json;
 
-use super::output::{self, Format, Record};
+use crate::cli::output::{self, Format, Record};
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
 use crate::storage::log::LogRepair;
 
-const RISK: &str = "\
+pub(super) const RISK: &str = "\
 If the disk damaged this write after it was synced, it may hold entries or a vote that the node acknowledged.
-Start the repaired node only while `stampede status` shows all other voters up, in one term, at one applied index.
-If too few nodes are left for that, follow the runbook StampedeStorageErrors.";
-
-#[derive(Debug, Subcommand)]
-pub(super) enum RepairCommand {
-    /// Cut a damaged last write from the Raft log, as a power cut can leave; a dry run without
-    /// --confirm
-    #[command(after_long_help = RISK)]
-    Log(LogArgs),
-}
+Below feature level 2, start the repaired node only while `stampede status` shows all other voters up, in one term, at
+one applied index. From level 2, the node itself waits until it is safe to vote.";
+const REJOINS: &str = "At its next start, the node waits for its peers until it is safe to vote.";
 
 #[derive(Debug, Args)]
-pub(super) struct LogArgs {
+pub(in crate::cli) struct LogArgs {
     /// Data directory of the stopped node (its `node.data_dir`)
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
@@ -33,19 +26,21 @@ pub(super) struct LogArgs {
     confirm: Option<String>,
 }
 
-pub(super) fn run(format: Format, RepairCommand::Log(args): &RepairCommand) -> Result<(), Failure> {
+pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
     let repair = LogRepair::examine(&args.data_dir).map_err(failure)?;
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
         let message = format!("the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed");
         return Err(Failure::new(Code::RefusedForSafety, message, "check that --data-dir is the intended directory"));
     }
+    let lost = repair.lost.as_ref().map_or_else(String::new, |lost| format!("The write was synced: {lost}.\n"));
+    let risk = format!("{lost}{}", if repair.rejoins_safely() { REJOINS } else { RISK });
     let (outcome, advice) = match (&repair.damaged, &args.confirm) {
         (None, _) => ("intact", "The log needs no repair. Earlier repairs keep what they cut in repairs/.".to_owned()),
-        (Some(_), None) => ("dry_run", format!("Nothing was changed. To cut the write, add --confirm {cluster:?}.\n{RISK}")),
+        (Some(_), None) => ("dry_run", format!("Nothing was changed. To cut the write, add --confirm {cluster:?}.\n{risk}")),
         (Some(_), Some(_)) => {
             repair.cut().map_err(failure)?;
-            ("cut", format!("The write was cut.\n{RISK}"))
+            ("cut", format!("The write was cut.\n{risk}"))
         }
     };
     output::print_record(format, record(&repair, outcome));
