@@ -51,7 +51,7 @@ where
             return false;
         }
         let permit_before = *self.inner.rebuild_permit.lock();
-        let others = Box::pin(inspect_all(self)).await;
+        let others = inspect_all(self).await;
         let is_busy = others.values().any(|other| other.state.is_rebuilding)
             || permit_before.is_some_and(|(other, since)| {
                 other != node_id && !others.contains_key(&other) && since.elapsed() < limits::REBUILD_START_MAX

@@ -1,5 +1,6 @@
 //! Access to a node's repairs for the simulation, which plays the transport and the operator.
 
+use futures_util::future::BoxFuture;
 use openraft::AsyncRuntime;
 
 use crate::consensus::repair::report::RepairReport;
@@ -8,7 +9,8 @@ use crate::proto::raft::{InspectRequest, InspectResponse};
 use crate::storage::{LedgerStore, LogStore};
 
 pub trait Repairs {
-    fn inspected(&self, request: InspectRequest) -> impl Future<Output = Result<InspectResponse, PeerError>> + Send;
+    /// The future is boxed, because an inspection may inspect others through the same link type.
+    fn inspected(&self, request: InspectRequest) -> BoxFuture<'_, Result<InspectResponse, PeerError>>;
 
     fn repairs(&self) -> RepairReport;
 }
@@ -21,8 +23,8 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    async fn inspected(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
-        self.on_inspect(request).await
+    fn inspected(&self, request: InspectRequest) -> BoxFuture<'_, Result<InspectResponse, PeerError>> {
+        Box::pin(self.on_inspect(request))
     }
 
     fn repairs(&self) -> RepairReport {
