@@ -125,7 +125,7 @@ enum Command {
     /// Create, list, verify, prune and restore backups, in a folder or in S3
     #[command(subcommand)]
     Backup(backup::BackupCommand),
-    /// Make a new cluster from the stopped survivors of a lost majority
+    /// Make a new cluster from stopped nodes, after a lost majority or a fork
     #[command(subcommand)]
     Recover(backup::recover::RecoverCommand),
     /// Check the consistency of a running cluster

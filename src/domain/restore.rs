@@ -49,6 +49,11 @@ impl Discarded {
         *highest = next.max(*highest);
     }
 
+    /// Returns the lowest floor that these records allow for a series whose next number is `next`.
+    pub(crate) fn lowest_floor(&self, series: SeriesCode, next: u64) -> u64 {
+        self.next_numbers.get(&series).map_or(next, |later| next.max(*later))
+    }
+
     /// Returns the serial keys of the restored ledger: those that are `kept`, and then the later
     /// ones. A restore undoes no rotation, because the replaced key may have leaked.
     #[must_use]
@@ -90,7 +95,7 @@ pub enum FloorError {
 /// One of `floors` cannot be right.
 pub fn gaps(kept: &[Series], discarded: &Discarded, floors: &BTreeMap<SeriesCode, u64>) -> Result<Vec<SeriesGap>, FloorError> {
     let choose_floor = |series: SeriesCode, next: u64, end: u64| {
-        let lowest = discarded.next_numbers.get(&series).map_or(next, |later| next.max(*later));
+        let lowest = discarded.lowest_floor(series, next);
         match floors.get(&series).copied() {
             None => Ok(end),
             Some(floor) if floor < lowest => Err(FloorError::TooLow { series, floor, lowest }),

@@ -48,7 +48,7 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
         ("kept_through", json!(kept)),
         ("kept_through_at_ms", json!(time)),
         ("kept_audit_head", json!(loss.kept.meta.audit_head.to_string())),
-        ("discarded_entries", json!(loss.last_known_index - kept)),
+        ("discarded_entries", json!(loss.discarded_entries)),
         ("discarded_payments", json!(loss.discarded_payments)),
         ("orders_awaiting_payment", json!(loss.kept.totals.orders_awaiting_payment)),
     ]);

@@ -1,5 +1,6 @@
 //! `backup create|list|verify|prune|restore`, and `recover`, which restores from data directories.
 
+mod compare;
 mod create;
 mod inspect;
 mod loss;

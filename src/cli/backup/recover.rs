@@ -1,4 +1,5 @@
-//! `recover plan|apply`: a new cluster from the data directories that survive a lost majority.
+//! `recover plan|apply`: a new cluster from the data directories that survive a lost majority
+//! or a fork.
 
 use std::path::PathBuf;
 
@@ -6,15 +7,24 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::Steps;
+use super::compare::{self, CompareArgs};
 use super::loss::{self, FloorArgs};
+use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record, note};
 use crate::cli::{ConfigArgs, Global, configuration};
 use crate::operations::exit::{Code, Failure};
 use crate::operations::restore::NewNode;
-use crate::operations::restore::survivors::{Survivor, Survivors};
+use crate::operations::restore::survivors::{Directories, Survivor, Survivors};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecoverCommand {
+    /// Group data directories by history, and list what each history did after a fork
+    ///
+    /// Lists the orders, payments, stampings, voids and refunds after the last common log index,
+    /// marks the serials that were sold twice, and prints the floors that lie above them all.
+    /// Changes no history. Exits with 12 if the histories differ.
+    #[command(after_help = examples!("stampede recover compare --from data-1 --from data-2 --from data-3"))]
+    Compare(CompareArgs),
     /// Show which surviving data directory knows the most, and what a recovery would lose
     Plan(SourceArgs),
     /// Make the first data directory of a new cluster from the survivor that knows the most
@@ -30,6 +40,10 @@ pub(crate) struct SourceArgs {
     /// Data directory of a stopped survivor, or a copy of it; may be repeated
     #[arg(long = "from", value_name = "DIR", required = true)]
     dirs: Vec<PathBuf>,
+    /// Data directory with a forked history to give up; may be repeated. A floor must lie above
+    /// its serials too
+    #[arg(long = "discard", value_name = "DIR")]
+    discarded: Vec<PathBuf>,
     #[command(flatten)]
     floors: FloorArgs,
 }
@@ -47,6 +61,7 @@ pub(crate) struct ApplyArgs {
 
 pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), Failure> {
     match command {
+        RecoverCommand::Compare(args) => compare::run(global.output, &args).await,
         RecoverCommand::Plan(args) => plan(global.output, &args).await,
         RecoverCommand::Apply(args) => apply(global.output, &args).await,
     }
@@ -79,14 +94,13 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
 }
 
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
-    let survivors = Survivors::open(&args.dirs).await?;
-    for Survivor { dir, node } in survivors.all() {
-        if let Some(error) = &node.log_error {
-            note!(
-                "warning: only the ledger in {} is used, because {error}; `stampede repair log` may save more",
-                dir.display()
-            );
-        }
+    let survivors = Survivors::open_discarding(&args.dirs, &args.discarded).await?;
+    warn_of_damage(survivors.directories());
+    if let Some((dir, _)) = survivors.directories().recorded_fork().filter(|_| survivors.discarded().is_empty()) {
+        note!("warning: {} records a fork; without --discard, the other history's loss is not counted", dir.display());
+    }
+    for Survivor { dir, .. } in survivors.discarded() {
+        note!("Every write that only the history in {} has is given up, even if it was acknowledged.", dir.display());
     }
     if survivors.are_a_majority() {
         note!(
@@ -96,18 +110,36 @@ async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
     Ok(survivors)
 }
 
+pub(super) fn warn_of_damage(directories: &Directories) {
+    for Survivor { dir, node } in &directories.all {
+        if let Some(error) = &node.log_error {
+            note!(
+                "warning: only the ledger in {} is used, because {error}; `stampede repair log` may save more",
+                dir.display()
+            );
+        }
+    }
+    for error in directories.integrity.iter().filter_map(|(_, read)| read.as_ref().err()) {
+        note!("warning: a fork may go unnoticed, because {error}");
+    }
+}
+
+pub(super) fn describe_directory(Survivor { dir, node }: &Survivor) -> Record {
+    vec![
+        ("data_dir", json!(dir.display().to_string())),
+        ("node", json!(node.identity.node_id)),
+        ("committed_index", json!(node.committed.position().index)),
+        ("last_index", json!(node.last_index())),
+    ]
+}
+
 /// Returns the choice among the survivors. As a table, they are printed at once.
 fn describe(format: Format, survivors: &Survivors) -> Record {
-    let row = |Survivor { dir, node }: &Survivor| {
-        vec![
-            ("data_dir", json!(dir.display().to_string())),
-            ("node", json!(node.identity.node_id)),
-            ("committed_index", json!(node.committed.position().index)),
-            ("last_index", json!(node.last_index())),
-        ]
-    };
-    let rows = survivors.all().iter().map(row).collect();
+    let rows = survivors.all().iter().map(describe_directory).collect();
     let mut record = vec![("chosen", json!(survivors.best().dir.display().to_string()))];
+    if !survivors.discarded().is_empty() {
+        record.push(("discarded_dirs", survivors.discarded().iter().map(|it| it.dir.display().to_string()).collect()));
+    }
     if format == Format::Table {
         output::print_records(format, &["data_dir", "node", "committed_index", "last_index"], rows);
         output::print_line("");

@@ -105,7 +105,7 @@ pub(super) fn array(records: Vec<Record>) -> Value {
     Value::Array(records.into_iter().map(object).collect())
 }
 
-fn object(record: Record) -> Value {
+pub(super) fn object(record: Record) -> Value {
     Value::Object(record.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>())
 }
 

@@ -4,9 +4,12 @@
 //! new node, which verifies them, and the serial rule of [`crate::domain::restore`] is appended.
 //! `docs/operate/disaster-recovery.md` has the procedure.
 
+pub(crate) mod compare;
+pub(crate) mod events;
 pub mod from_backup;
 mod rebuild;
 pub mod survivors;
+pub(crate) mod trail;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -75,6 +78,8 @@ pub struct Loss {
     /// Payments in the known entries that are not kept.
     pub discarded_payments: u64,
     pub gaps: Vec<SeriesGap>,
+    /// Known entries that are not kept, in all histories.
+    pub(crate) discarded_entries: u64,
     /// The serial keys of the kept and the discarded records.
     keys: Vec<KeyCheck>,
     /// The commands that make the gaps, and that repeat the discarded rotations.
@@ -84,7 +89,7 @@ pub struct Loss {
 impl Loss {
     fn new(old_cluster_id: &str, kept: Committed, later: &LaterRecords, floors: &Floors) -> Result<Self, Failure> {
         let series: Vec<_> = kept.series.values().cloned().collect();
-        let gaps = restore::gaps(&series, &later.discarded, floors).map_err(|error| {
+        let mut gaps = restore::gaps(&series, &later.discarded, floors).map_err(|error| {
             let next = match error {
                 FloorError::SeriesUnknown(_) => {
                     "check the code; open a lost series afterwards, with `stampede series open --floor`"
@@ -95,11 +100,22 @@ impl Loss {
             Failure::new(Code::RefusedForSafety, error.to_string(), next)
         })?;
         let kept_keys = serial_keys::of_records(&kept.totals, series.first());
+        // Another history may have opened a series under a key that the kept one has replaced. It
+        // cannot be opened again, so it stays unknown, and its codes verify as `gap`.
+        let replaced_keys = &kept_keys[..kept_keys.len().saturating_sub(1)];
+        let has_replaced_key =
+            |gap: &SeriesGap| matches!(&gap.command, Command::OpenSeries(terms) if replaced_keys.contains(&terms.key_check()));
+        if let Some(gap) = gaps.iter().find(|gap| has_replaced_key(gap) && floors.contains_key(&gap.series)) {
+            let message = format!("series {} was opened under a serial key that the kept history has replaced", gap.series);
+            return Err(Failure::new(Code::RefusedForSafety, message, "leave its floor out, and open a new series afterwards"));
+        }
+        gaps.retain(|gap| !has_replaced_key(gap));
         Ok(Self {
             keys: later.discarded.keys_after(&kept_keys),
             commands: restore::commands(&kept_keys, &later.discarded, &gaps),
             old_cluster_id: old_cluster_id.to_owned(),
             last_known_index: later.last_index.max(kept.position().index),
+            discarded_entries: later.last_index.saturating_sub(kept.position().index) + later.other_entries,
             discarded_payments: later.discarded.payments,
             kept,
             gaps,
@@ -112,17 +128,29 @@ impl Loss {
 struct LaterRecords {
     discarded: Discarded,
     last_index: u64,
+    /// Entries that do not continue the kept history.
+    other_entries: u64,
 }
 
 impl LaterRecords {
     fn note(&mut self, record: &AuditRecord) {
         // Several survivors may have the same entry. Its payments count once.
         let counted = (record.position.index <= self.last_index).then_some(self.discarded.payments);
+        self.note_commands(record);
+        self.discarded.payments = counted.unwrap_or(self.discarded.payments);
+        self.last_index = self.last_index.max(record.position.index);
+    }
+
+    /// Takes note of a record of another history, or of one that a later leader replaced.
+    fn note_other(&mut self, record: &AuditRecord) {
+        self.note_commands(record);
+        self.other_entries += 1;
+    }
+
+    fn note_commands(&mut self, record: &AuditRecord) {
         for audited in record.body.commands().iter().filter(|audited| !audited.reply.replayed) {
             self.discarded.note(&audited.command, &audited.reply.outcome);
         }
-        self.discarded.payments = counted.unwrap_or(self.discarded.payments);
-        self.last_index = self.last_index.max(record.position.index);
     }
 }
 

@@ -14,6 +14,7 @@
 //!
 //! Entries that are queued but not yet written cannot be read here. Consensus keeps them in memory.
 
+pub(crate) mod integrity;
 mod options;
 mod recovery;
 mod repair;

@@ -7,7 +7,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::domain::{Change, LedgerView as _, Overlay, Series, SeriesCode, Totals};
+use crate::domain::ledger::payment_ids;
+use crate::domain::{Change, LedgerView as _, Order, OrderId, Overlay, PaymentName, Series, SeriesCode, Totals};
 use crate::limits;
 use crate::storage::codec::{corrupt, decode_entry};
 use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
@@ -39,6 +40,9 @@ pub struct StoppedNode {
     pub log_error: Option<StorageError>,
     /// The audit records of the entries after the ledger's last, committed or not.
     unapplied: Vec<Vec<u8>>,
+    /// The orders that those entries changed, and the order of each payment that they recorded.
+    unapplied_orders: BTreeMap<OrderId, Order>,
+    unapplied_payments: BTreeMap<PaymentName, OrderId>,
     ledger: RocksLedger,
     _data: DataDir,
 }
@@ -61,14 +65,22 @@ impl StoppedNode {
         let log_error = read.as_ref().err().cloned();
         let (entries, committed_index) = read.unwrap_or_default();
         let (mut overlay, mut meta, mut unapplied) = (Overlay::new(&view), ledger.meta(), Vec::new());
+        let (mut unapplied_orders, mut unapplied_payments) = (BTreeMap::new(), BTreeMap::new());
         for entry in entries {
             let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
-            if Some(entry.position.index) <= committed_index {
+            let is_committed = Some(entry.position.index) <= committed_index;
+            if is_committed {
                 (committed.meta, committed.totals) = (meta.clone(), overlay.totals()?);
-                for edit in applied.edits {
-                    if let Change::Series(series) = edit.after {
-                        committed.series.insert(series.code, series);
+            }
+            for edit in applied.edits {
+                match edit.after {
+                    Change::Series(series) if is_committed => drop(committed.series.insert(series.code, series)),
+                    Change::Order(order) => drop(unapplied_orders.insert(order.id, order)),
+                    Change::Payment(payment) => {
+                        let names = payment.alias_names().chain([payment.name.clone()]);
+                        unapplied_payments.extend(names.map(|name| (name, payment.order)));
                     }
+                    _ => {}
                 }
             }
             unapplied.push(applied.audit.value);
@@ -76,13 +88,24 @@ impl StoppedNode {
         if committed.meta.applied.is_none() {
             return Err(unusable("holds no committed entry: its node never took part in a cluster"));
         }
-        Ok(Self { identity, committed, log_error, unapplied, ledger, _data: data })
+        Ok(Self { identity, committed, log_error, unapplied, unapplied_orders, unapplied_payments, ledger, _data: data })
     }
 
     /// The index of the last entry, which may not be committed.
     #[must_use]
     pub fn last_index(&self) -> u64 {
         self.first_unapplied_index() + self.unapplied.len() as u64 - 1
+    }
+
+    /// Returns an order as of [`Self::last_index`].
+    pub(crate) fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
+        self.unapplied_orders.get(&id).map_or_else(|| self.ledger.view().order(id), |order| Ok(Some(order.clone())))
+    }
+
+    /// Returns the order that a payment names, as of [`Self::last_index`].
+    pub(crate) fn order_paid_by(&self, name: &PaymentName) -> Result<Option<OrderId>, StorageError> {
+        let applied = || Ok(payment_ids::find(&self.ledger.view(), name)?.map(|payment| payment.order));
+        self.unapplied_payments.get(name).map_or_else(applied, |order| Ok(Some(*order)))
     }
 
     fn first_unapplied_index(&self) -> u64 {

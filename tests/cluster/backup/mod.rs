@@ -2,6 +2,7 @@
 
 mod create;
 mod damage;
+mod fork;
 mod key_rotation;
 mod prune;
 mod recover;

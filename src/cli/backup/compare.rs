@@ -1,0 +1,176 @@
+//! `recover compare`: the histories in the data directories of stopped nodes, and their events.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::recover;
+use crate::cli::output::pages::{self, Page};
+use crate::cli::output::{self, Format, Record, note};
+use crate::limits::PAGE_SIZE_MAX;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::restore::compare::{Comparison, Listed};
+use crate::operations::restore::events::Serials;
+use crate::operations::restore::survivors::Survivor;
+use crate::operations::restore::trail::Relation;
+use crate::operations::telemetry::escape_lines;
+
+const DIRECTORY_COLUMNS: [&str; 5] = ["history", "data_dir", "node", "committed_index", "last_index"];
+const EVENT_COLUMNS: [&str; 16] = [
+    "history",
+    "log_index",
+    "term",
+    "committed",
+    "recorded_at_ms",
+    "event",
+    "series",
+    "first_number",
+    "stamps",
+    "sold_twice",
+    "order_id",
+    "account_id",
+    "payment",
+    "amount_idr",
+    "other_orders",
+    "document_sha256",
+];
+
+#[derive(Debug, Args)]
+pub(crate) struct CompareArgs {
+    /// Data directory of a stopped node, or a copy of it; give at least two
+    #[arg(long = "from", value_name = "DIR", required = true)]
+    dirs: Vec<PathBuf>,
+}
+
+pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failure> {
+    let comparison = Comparison::open(&args.dirs).await?;
+    recover::warn_of_damage(&comparison.directories);
+    print(format, &comparison).await?;
+    output::check_written()?;
+    if let Some((dir, fork)) = comparison.directories.recorded_fork().filter(|_| comparison.relation != Relation::Fork) {
+        let (dir, nodes) = (dir.display(), format!("nodes {} and {}", fork.node_id, fork.other_node_id));
+        note!(
+            "warning: {dir} records a fork between {nodes}, which these directories do not show; add those of all other nodes"
+        );
+    }
+    let after = comparison.common_index.map_or("from the start".to_owned(), |index| format!("after log index {index}"));
+    let (message, next) = match comparison.relation {
+        Relation::OneHistory => {
+            note!("These directories have one history.");
+            return Ok(());
+        }
+        Relation::Divergence => (
+            format!("the ledgers have diverged: the entries are the same, but their outcomes differ {after}"),
+            "this is no fork: replace the nodes that disagree with a majority, or without one, run `stampede recover plan` \
+             with --from for a directory that passes `stampede audit verify`, and --discard for the others",
+        ),
+        Relation::Fork => (
+            format!("the history has forked: these directories have different entries {after}"),
+            "choose the history to keep, and run `stampede recover plan` with --from for its directories, and --discard for \
+             the others",
+        ),
+    };
+    if !comparison.floors.is_empty() {
+        let flags = floor_flags(&comparison);
+        note!("These floors lie above the serials of these directories, but a missing node may have sold more: {flags}");
+    }
+    Err(Failure::new(Code::VerificationFailed, message, next))
+}
+
+fn floor_flags(comparison: &Comparison) -> String {
+    comparison.floors.iter().map(|(series, floor)| format!("--floor {series}={floor}")).collect::<Vec<_>>().join(" ")
+}
+
+/// Prints the summary and then the events, which may be too many to hold.
+async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
+    let result = match comparison.relation {
+        Relation::OneHistory => "one_history",
+        Relation::Divergence => "divergence",
+        Relation::Fork => "fork",
+    };
+    let mut summary = vec![
+        ("result", json!(result)),
+        ("common_index", json!(comparison.common_index)),
+        ("floor_flags", json!(Some(floor_flags(comparison)).filter(|flags| !flags.is_empty()))),
+    ];
+    let mut directories: Vec<_> = comparison.histories().collect();
+    directories.sort_by_key(|(history, _)| *history);
+    let rows = directories.iter().map(|(history, survivor)| describe_directory(*history, survivor)).collect();
+    match format {
+        Format::Table => {
+            output::print_records(format, &DIRECTORY_COLUMNS, rows);
+            output::print_line("");
+            output::print_record(format, summary);
+            if comparison.relation == Relation::OneHistory {
+                return Ok(());
+            }
+            output::print_line("");
+        }
+        // A spreadsheet takes one table.
+        Format::Csv => directories.iter().for_each(|(history, it)| note!("{} has history {history}.", it.dir.display())),
+        Format::Json | Format::Yaml => {
+            summary.push(("directories", output::array(rows)));
+            if comparison.events().next().is_none() {
+                summary.push(("events", json!([])));
+                output::print_record(format, summary);
+                return Ok(());
+            }
+            output::print(&open_document(format, output::object(summary)));
+        }
+    }
+    print_events(format, comparison).await?;
+    if format == Format::Json {
+        output::print_line("}");
+    }
+    Ok(())
+}
+
+/// Renders the summary as the start of a document whose last key is `events`.
+fn open_document(format: Format, summary: Value) -> String {
+    if format == Format::Yaml {
+        return format!("{}events:\n", output::yaml(&summary));
+    }
+    let whole = escape_lines(&format!("{summary:#}"));
+    format!("{},\n  \"events\": ", whole.strip_suffix("\n}").expect("the summary is an object with keys"))
+}
+
+async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Failure> {
+    let (mut events, mut unreadable) = (comparison.events().peekable(), None);
+    let page = async |_token| {
+        let records = events.by_ref().take(PAGE_SIZE_MAX as usize).map(|listed| listed.map(describe_event));
+        let records = records.collect::<Result<_, _>>().inspect_err(|failure| unreadable = Some(failure.clone()))?;
+        Ok(Page { records, next_page_token: events.peek().map(|_| "more".to_owned()).unwrap_or_default() })
+    };
+    let printed = pages::print(format, &EVENT_COLUMNS, None, page).await;
+    // The advice for an interrupted list is about a node, not a disk.
+    printed.map(drop).map_err(|failure| Failure { next: unreadable.map_or(failure.next, |cause| cause.next), ..failure })
+}
+
+fn describe_directory(history: usize, survivor: &Survivor) -> Record {
+    [vec![("history", json!(history))], recover::describe_directory(survivor)].concat()
+}
+
+fn describe_event(Listed { history, position, time, is_committed, event, sold_twice, other_orders }: Listed) -> Record {
+    let range = |Serials { series, numbers }: &Serials| format!("{series}:{}-{}", numbers.start, numbers.end - 1);
+    let serials = event.serials.as_ref();
+    let values: [Value; EVENT_COLUMNS.len()] = [
+        json!(history),
+        json!(position.index),
+        json!(position.term),
+        json!(is_committed),
+        json!(time.0),
+        json!(event.name),
+        json!(serials.map(|serials| serials.series.as_str())),
+        json!(serials.map(|serials| serials.numbers.start)),
+        json!(serials.map(|serials| serials.numbers.end - serials.numbers.start)),
+        sold_twice.iter().map(range).collect(),
+        json!(event.order.map(|order| order.to_string())),
+        json!(event.account.as_ref().map(|account| account.as_str())),
+        json!(event.payment.map(|payment| payment.to_string())),
+        json!(event.amount.map(|amount| amount.as_idr())),
+        other_orders.iter().map(ToString::to_string).collect(),
+        json!(event.document.map(|document| document.to_string())),
+    ];
+    EVENT_COLUMNS.into_iter().zip(values).collect()
+}

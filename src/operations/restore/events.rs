@@ -1,0 +1,114 @@
+//! Events of a stopped node's history that concern buyers: sales, stampings, voids and refunds.
+
+use std::ops::Range;
+
+use crate::domain::{
+    AccountId, Command, DocumentDigest, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange, SeriesCode,
+    StampNumber,
+};
+use crate::storage::StorageError;
+use crate::storage::audit::AuditedCommand;
+use crate::storage::offline::StoppedNode;
+
+/// Consecutive serial numbers of one series.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Serials {
+    pub(crate) series: SeriesCode,
+    pub(crate) numbers: Range<u64>,
+}
+
+impl Serials {
+    pub(super) fn of(range: SerialRange) -> Self {
+        Self { series: range.series, numbers: range.first.get()..range.first.get() + u64::from(range.quantity.get()) }
+    }
+
+    fn one(series: SeriesCode, number: StampNumber) -> Self {
+        Self { series, numbers: number.get()..number.get() + 1 }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Event {
+    pub(crate) name: &'static str,
+    pub(crate) order: Option<OrderId>,
+    pub(crate) account: Option<AccountId>,
+    pub(crate) payment: Option<PaymentName>,
+    /// The price, or the money that was paid, fell due or went back.
+    pub(crate) amount: Option<Rupiah>,
+    /// The stamps that were issued, used or voided.
+    pub(crate) serials: Option<Serials>,
+    pub(crate) document: Option<DocumentDigest>,
+}
+
+impl Event {
+    /// Returns `None` for a refusal, a repetition, a drill's command, and one that no buyer sees.
+    fn of(audited: &AuditedCommand) -> Option<Self> {
+        let (None, command) = audited.command.in_ledger() else { return None };
+        let of_order = |name, order: &OrderId| Self { name, order: Some(*order), ..Self::default() };
+        let of_money = |name, order: Option<&OrderId>, payment: &PaymentName, amount: &Rupiah| Self {
+            name,
+            order: order.copied(),
+            payment: Some(payment.clone()),
+            amount: Some(*amount),
+            ..Self::default()
+        };
+        Some(match (command, &audited.reply.outcome) {
+            _ if audited.reply.replayed => return None,
+            (Command::PlaceOrder { order, .. }, Outcome::OrderPlaced { amount, .. }) => {
+                Self { amount: Some(*amount), ..of_order("order_placed", order) }
+            }
+            (
+                Command::RecordPayment { payment, order, amount }
+                | Command::RecordDetailedPayment { payment, order, amount, .. },
+                Outcome::PaymentRecorded(outcome),
+            ) => match outcome {
+                PaymentOutcome::Applied(range) => {
+                    Self { serials: Some(Serials::of(*range)), ..of_money(ORDER_PAID, Some(order), payment, amount) }
+                }
+                _ => of_money("refund_due", Some(order), payment, amount),
+            },
+            (Command::CancelOrder { order }, Outcome::OrderCancelled) => of_order("order_cancelled", order),
+            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
+                Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, order) }
+            }
+            (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
+            | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) => Self {
+                serials: Some(Serials::one(*series, *number)),
+                document: Some(*document),
+                ..of_order("document_stamped", order)
+            },
+            (Command::SettleRefund { payment, amount, .. }, Outcome::RefundSettled) => {
+                of_money("refund_settled", None, payment, amount)
+            }
+            (_, Outcome::PaymentReversed(it)) => {
+                of_money("payment_reversed", Some(&it.order), &it.payment, &it.reversal.amount)
+            }
+            (_, Outcome::EntryCorrected(it)) => of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount),
+            _ => return None,
+        })
+    }
+
+    /// Returns the order and the serials, if the command issued stamps.
+    pub(super) fn sale(audited: &AuditedCommand) -> Option<(OrderId, Serials)> {
+        Self::of(audited).filter(|event| event.name == ORDER_PAID).and_then(|event| event.order.zip(event.serials))
+    }
+
+    /// Like [`Self::of`], with the facts that only earlier commands of `node` state.
+    pub(super) fn read(audited: &AuditedCommand, node: &StoppedNode) -> Result<Option<Self>, StorageError> {
+        let Some(mut event) = Self::of(audited) else { return Ok(None) };
+        if let (None, Some(payment)) = (event.order, &event.payment) {
+            event.order = node.order_paid_by(payment)?;
+        }
+        if let Some(order) = event.order.map(|id| node.order(id)).transpose()?.flatten() {
+            if event.name == ORDER_VOIDED {
+                event.serials = order.serials().map(Serials::of);
+                event.payment = order.issue().map(|issue| issue.paid_by.clone());
+            }
+            event.account = Some(order.account);
+        }
+        Ok(Some(event))
+    }
+}
+
+const ORDER_PAID: &str = "order_paid";
+const ORDER_VOIDED: &str = "order_voided";

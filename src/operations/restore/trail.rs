@@ -1,0 +1,98 @@
+//! Audit trails of stopped nodes: reading one in order, and finding where two of them part.
+//!
+//! Equal terms and indexes prove nothing after a fork. But each record has the hash of the one
+//! before it, so trails that share a record share all earlier ones, and a bisection finds the last.
+
+use std::ops::Range;
+
+use super::survivors::Survivor;
+use crate::operations::exit::Failure;
+use crate::storage::AuditHash;
+use crate::storage::audit::{AuditBody, AuditRecord};
+use crate::storage::codec::{corrupt, decode_audit_record};
+
+/// The relation of two trails, from the best to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Relation {
+    /// One may lag, or end in entries that a later leader replaced.
+    OneHistory,
+    /// The same entries had other outcomes.
+    Divergence,
+    /// Other entries were committed, or were written in one term.
+    Fork,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Overlap {
+    pub(super) relation: Relation,
+    /// The number of records that both have, committed or not: the first index that they do not.
+    pub(super) shared: u64,
+}
+
+impl Survivor {
+    /// The index after the last entry, committed or not.
+    pub(super) fn end(&self) -> u64 {
+        self.node.last_index() + 1
+    }
+
+    /// Reads the records of `indexes` page by page, and checks their chain.
+    pub(super) fn records(&self, indexes: Range<u64>) -> impl Iterator<Item = Result<AuditRecord, Failure>> {
+        let (mut page, mut previous) = (Vec::new().into_iter(), None);
+        let mut read = move |index| {
+            if page.len() == 0 {
+                page = self.node.audit_page(index)?.into_iter();
+            }
+            let damaged = |problem| corrupt("audit trail", format_args!("the record of log index {index} {problem}"));
+            let bytes = page.next().ok_or_else(|| damaged("is missing"))?;
+            let record = decode_audit_record(&bytes)?;
+            match previous.replace(AuditHash::of(&bytes)) {
+                Some(previous) if previous != record.previous => Err(damaged("does not follow the one before it")),
+                _ => Ok(record),
+            }
+        };
+        indexes.map(move |index| read(index).map_err(|error| self.failure(&error)))
+    }
+
+    fn hash_at(&self, index: u64) -> Result<Option<AuditHash>, Failure> {
+        Ok(self.node.audit_page(index).map_err(|error| self.failure(&error))?.first().map(|record| AuditHash::of(record)))
+    }
+
+    pub(super) fn overlap(&self, other: &Self) -> Result<Overlap, Failure> {
+        if self.committed_index() < other.committed_index() {
+            return other.overlap(self);
+        }
+        let (committed_end, end) = (other.committed_index() + 1, self.end().min(other.end()));
+        let agree = self.hash_at(other.committed_index())? == Some(other.node.committed.meta.audit_head);
+        let (mut shared, mut at_most) = if agree { (committed_end, end) } else { (0, other.committed_index()) };
+        while shared < at_most {
+            let middle = shared.midpoint(at_most);
+            if self.hash_at(middle)? == other.hash_at(middle)? {
+                shared = middle + 1;
+            } else {
+                at_most = middle;
+            }
+        }
+        for (ours, theirs) in self.records(shared..end).zip(other.records(shared..end)) {
+            let (ours, theirs) = (ours?, theirs?);
+            // A leader may replace an uncommitted entry, but only with one of another term.
+            let is_final = ours.position.index < committed_end || ours.position.term == theirs.position.term;
+            if is_final && !is_same_entry(&ours, &theirs) {
+                return Ok(Overlap { relation: Relation::Fork, shared });
+            }
+        }
+        Ok(Overlap { relation: if agree { Relation::OneHistory } else { Relation::Divergence }, shared })
+    }
+
+    /// Returns the first index from which none of `others` has this trail's records.
+    pub(super) fn first_not_in<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> Result<u64, Failure> {
+        others.into_iter().try_fold(0, |first, other| Ok(first.max(self.overlap(other)?.shared)))
+    }
+}
+
+fn is_same_entry(ours: &AuditRecord, theirs: &AuditRecord) -> bool {
+    ours.position == theirs.position
+        && match (&ours.body, &theirs.body) {
+            (AuditBody::Commands { batch: ours, .. }, AuditBody::Commands { batch: theirs, .. }) => ours == theirs,
+            (ours, theirs) => ours == theirs,
+        }
+}

@@ -1,0 +1,317 @@
+//! `recover compare` and `--discard`, on copies of one data directory that went on separately.
+
+use std::fs;
+use std::path::Path;
+use std::process::Output;
+
+use prost::Message as _;
+use serde_json::{Value, json};
+use stampede::domain::series::SeriesTerms;
+use stampede::domain::{
+    AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+    serial_code::SerialKey,
+};
+use stampede::proto::storage::{Fork, Integrity, Repair};
+use stampede::storage::codec::encode_entry;
+use stampede::storage::{
+    CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite, MemoryBudget, keys,
+};
+
+use super::restored::{NewCluster, code_of, serial_status, sold};
+use super::{assert_refused, flip_a_bit, one_node};
+use crate::harness::Cluster;
+
+const HINT: &str = "start them instead";
+
+fn stop(cluster: &mut Cluster) {
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success());
+}
+
+fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) {
+    assert!(std::process::Command::new("cp").arg("-a").args([from.as_ref(), to.as_ref()]).status().unwrap().success());
+}
+
+/// Copies the data directory of the stopped node.
+fn save(cluster: &Cluster, name: &str) -> String {
+    copy(cluster.data_dir(1), cluster.path(name));
+    cluster.path(name).to_str().unwrap().to_owned()
+}
+
+/// Runs the node on a copy of `base`, and saves the directory afterwards.
+fn branch<T>(cluster: &mut Cluster, base: &str, name: &str, work: impl FnOnce(&Cluster) -> T) -> (String, T) {
+    cluster.wipe_disk(1);
+    copy(base, cluster.data_dir(1));
+    cluster.start(1);
+    cluster.until_leader();
+    let result = work(cluster);
+    stop(cluster);
+    (save(cluster, name), result)
+}
+
+/// Returns a stopped node with an open series, and copies of its directory.
+fn copies<const N: usize>() -> (Cluster, [String; N]) {
+    let mut cluster = one_node();
+    stop(&mut cluster);
+    let dirs = std::array::from_fn(|nth| save(&cluster, &format!("copy-{nth}")));
+    (cluster, dirs)
+}
+
+/// Appends an entry to the log of a stopped node, `later_terms` after its last one.
+fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_committed: bool) {
+    let data = DataDir::open(dir.as_ref(), 1).unwrap();
+    let (log, _ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let last = log.read_state().unwrap().last.unwrap();
+    let position = LogPosition { term: last.term + later_terms, index: last.index + 1 };
+    let bytes = encode_entry(&position, &EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands)));
+    let append = LogWrite::Append(vec![LogRecord { index: position.index, bytes }]);
+    for write in [append].into_iter().chain(is_committed.then_some(LogWrite::SaveCommitted(Some(position)))) {
+        log.write(write, Box::new(|written| written.unwrap()));
+    }
+}
+
+fn order_id(number: u128) -> OrderId {
+    OrderId::from_bytes(number.to_be_bytes())
+}
+
+fn payment(order: OrderId, stamps: u32) -> Command {
+    let (gateway, payment_id) = (Gateway::new("manual").unwrap(), PaymentId::new(&order.to_string()).unwrap());
+    let amount = Rupiah::from_idr(10_000 * u64::from(stamps));
+    Command::RecordPayment { payment: PaymentName { gateway, payment_id }, order, amount }
+}
+
+/// Places and pays an order.
+fn sale(number: u128, stamps: u32) -> Vec<Command> {
+    let (order, account, series) = (order_id(number), AccountId::new("007").unwrap(), SeriesCode::new("CPN").unwrap());
+    vec![Command::PlaceOrder { order, account, series, quantity: Quantity::new(stamps).unwrap() }, payment(order, stamps)]
+}
+
+fn write_integrity(dir: &str, integrity: &Integrity) {
+    let message = integrity.encode_to_vec();
+    let header = [u32::try_from(message.len()).unwrap(), crc32c::crc32c(&message)].map(u32::to_le_bytes).concat();
+    fs::write(Path::new(dir).join("INTEGRITY"), [header, message].concat()).unwrap();
+}
+
+fn compare_as(cluster: &Cluster, format: &str, dirs: &[&str]) -> Output {
+    let from = dirs.iter().flat_map(|dir| ["--from", dir]);
+    cluster.stampede(&["recover", "compare", "-o", format].into_iter().chain(from).collect::<Vec<_>>())
+}
+
+#[track_caller]
+fn compare(cluster: &Cluster, dirs: &[&str], code: i32, words: &[&str]) -> Value {
+    let output = compare_as(cluster, "json", dirs);
+    assert_refused(&output, code, words);
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+fn plan(cluster: &Cluster, args: &[&str]) -> Output {
+    cluster.stampede(&[&["recover", "plan"], args].concat())
+}
+
+fn has_hint(output: &Output) -> bool {
+    assert_refused(output, 0, &[]);
+    String::from_utf8_lossy(&output.stderr).contains(HINT)
+}
+
+/// Returns some columns of each row.
+fn columns(rows: &Value, names: &[&str]) -> Value {
+    rows.as_array().unwrap().iter().map(|row| names.iter().map(|name| row[name].clone()).collect::<Value>()).collect()
+}
+
+#[test]
+fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
+    let mut old = one_node();
+    let before = sold(&old, "CPN");
+    stop(&mut old);
+    let base = save(&old, "base");
+    let (short, kept) = branch(&mut old, &base, "short", |old| sold(old, "CPN"));
+    let (long, (first, second)) = branch(&mut old, &base, "long", |old| {
+        let [first, second] = [sold(old, "CPN"), sold(old, "CPN")];
+        old.json(None, &["stamp", "apply", first["order_id"].as_str().unwrap(), "--sha256", &"ab".repeat(32)]);
+        let voided = old.json(None, &["order", "void", before["order_id"].as_str().unwrap(), "--yes"]);
+        let (name, amount) = (before["paid_by"].as_str().unwrap(), voided["refund_idr"].to_string());
+        old.json(None, &["refund", "settle", name, "--amount-idr", &amount, "--reference", "t-1"]);
+        (first, second)
+    });
+
+    let found = compare(&old, &[&short, &base, &long], 12, &["has forked", "--floor CPN=6", "--discard"]);
+    assert_eq!(columns(&found["directories"], &["history", "data_dir"]), json!([[1, long], [1, base], [2, short]]));
+    let events = &found["events"];
+    let [before_id, kept_id, first_id, second_id] = [&before, &kept, &first, &second].map(|order| &order["order_id"]);
+    assert_eq!(
+        columns(events, &["history", "event", "order_id", "first_number", "stamps", "sold_twice", "other_orders"]),
+        json!([
+            [1, "order_placed", first_id, null, null, [], []],
+            [1, "order_paid", first_id, 2, 2, ["CPN:2-3"], [kept_id]],
+            [1, "order_placed", second_id, null, null, [], []],
+            [1, "order_paid", second_id, 4, 2, [], []],
+            [1, "document_stamped", first_id, 2, 1, ["CPN:2-2"], [kept_id]],
+            [1, "order_voided", before_id, 0, 2, [], []],
+            [1, "refund_settled", before_id, null, null, [], []],
+            [2, "order_placed", kept_id, null, null, [], []],
+            [2, "order_paid", kept_id, 2, 2, ["CPN:2-3"], [first_id]],
+        ])
+    );
+    assert_eq!(columns(events, &["committed", "account_id"]), json!(vec![json!([true, "cli"]); 9]));
+    assert_eq!((&events[0]["term"], &events[0]["log_index"]), (&events[7]["term"], &events[7]["log_index"]));
+    assert_eq!(found["common_index"], events[0]["log_index"].as_u64().unwrap() - 1);
+    assert_eq!(events[8]["payment"], kept["paid_by"]);
+    let table = String::from_utf8(compare_as(&old, "table", &[&short, &long]).stdout).unwrap();
+    assert!(table.contains("--floor CPN=6") && table.matches("CPN:2-3").count() == 2, "{table}");
+
+    assert_refused(&plan(&old, &["--from", &short, "--from", &long]), 12, &["recover compare", "--discard"]);
+    let source = ["--from", &short, "--discard", &long];
+    assert!(!has_hint(&plan(&old, &source)));
+    let mut new = NewCluster::of(1);
+    let apply = |floor| [&["recover", "apply", "--confirm", "test", "--floor", floor], &source[..]].concat();
+    assert_refused(&new.run(&apply("CPN=5")), 5, &["too low", "below 6"]);
+    assert!(!new.data_dir().exists());
+    let recovered = new.json(&apply("CPN=6"));
+    assert_eq!((&recovered["discarded_payments"], &recovered["discarded_entries"]), (&json!(2), &json!(7)));
+    new.start();
+    let new = new.init();
+    assert_eq!([&kept, &second].map(|order| serial_status(&new, order)), ["issued", "gap"]);
+    assert_eq!(new.json(None, &["stamp", "get", code_of(&sold(&new, "CPN"))])["number"], 6);
+}
+
+#[test]
+fn long_histories_are_listed_in_every_format_and_shared_payments_count_once() {
+    let (old, [one, two, three]) = copies();
+    for entry in 0..6 {
+        for dir in [&two, &three] {
+            append(dir, 0, (0..100).flat_map(|nth| sale(1_000 + 100 * entry + nth, 1)).collect(), true);
+        }
+    }
+    append(&one, 0, sale(1, 3), true);
+    append(&two, 0, sale(2, 1), true);
+    append(&three, 1, sale(3, 1), true);
+    append(&three, 0, sale(4, 9), false);
+
+    let dirs = [&*one, &two, &three];
+    let found = compare(&old, &dirs, 12, &[]);
+    assert_eq!(columns(&found["directories"], &["history", "data_dir"]), json!([[1, three], [2, two], [3, one]]));
+    assert_eq!(found["floor_flags"], "--floor CPN=610");
+    let events = found["events"].as_array().unwrap();
+    assert_eq!(events.len(), 1_204 + 1_202 + 2);
+    assert_eq!(events.iter().filter(|event| event["committed"] == false).count(), 2);
+    // Two histories gave 3 to 599 to the same orders.
+    let marked = events.iter().filter_map(|event| event["sold_twice"][0].as_str()).collect::<Vec<_>>();
+    assert_eq!(marked, [&["CPN:0-0", "CPN:1-1", "CPN:2-2", "CPN:600-600"].repeat(2)[..], &["CPN:0-2"]].concat());
+    assert_eq!(yaml_serde::from_slice::<Value>(&compare_as(&old, "yaml", &dirs).stdout).unwrap(), found);
+    let csv = compare_as(&old, "csv", &dirs);
+    assert_refused(&csv, 12, &[&format!("{one} has history 3")]);
+    let csv = String::from_utf8(csv.stdout).unwrap();
+    assert!(csv.lines().count() == 1 + events.len() && csv.lines().skip(1).all(|line| line.contains(",'007,")));
+
+    let source = ["recover", "plan", "--from", &one, "--discard", &two, "--discard", &three];
+    assert_eq!(old.json(None, &source)["discarded_payments"], 603);
+    assert_refused(&old.stampede(&[&source[..], &["--floor", "CPN=609"]].concat()), 5, &["below 610"]);
+}
+
+#[test]
+fn uncommitted_entry_is_a_fork_only_if_its_term_has_another() {
+    let (old, [committed, same_term, replaced]) = copies();
+    append(&committed, 2, sale(1, 1), true);
+    append(&same_term, 2, sale(2, 5), false);
+    append(&replaced, 1, sale(3, 7), false);
+
+    let found = compare(&old, &[&committed, &same_term], 12, &["has forked"]);
+    assert_eq!(columns(&found["events"], &["history", "committed"]), json!([[1, true], [1, true], [2, false], [2, false]]));
+    let found = compare(&old, &[&committed, &replaced], 0, &["one history"]);
+    assert_eq!([&found["result"], &found["events"], &found["floor_flags"]], [&json!("one_history"), &json!([]), &json!(null)]);
+    // Its node may have stopped before it saved the commit position.
+    assert_refused(&plan(&old, &["--from", &committed, "--from", &replaced, "--floor", "CPN=6"]), 5, &["below 7"]);
+}
+
+#[test]
+fn same_entries_with_other_outcomes_are_divergence_until_an_entry_differs() {
+    let mut old = one_node();
+    let placed = old.json(None, &["order", "place", "--series", "CPN"]);
+    let order = OrderId::from_bytes(*placed["order_id"].as_str().unwrap().parse::<uuid::Uuid>().unwrap().as_bytes());
+    stop(&mut old);
+    let [intact, damaged] = ["intact", "damaged"].map(|name| save(&old, name));
+    let ledger = Path::new(&damaged).join("ledger");
+    let mut options = rocksdb::Options::default();
+    // No compression library is compiled in.
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    let generation = ledger.join(fs::read_to_string(ledger.join("CURRENT")).unwrap().trim());
+    rocksdb::DB::open(&options, generation).unwrap().delete(keys::order(order)).unwrap();
+    [&intact, &damaged].into_iter().for_each(|dir| append(dir, 0, vec![payment(order, 1)], true));
+
+    let found = compare(&old, &[&intact, &damaged], 12, &["diverged", "no fork"]);
+    assert_eq!(found["result"], "divergence");
+    assert_eq!(columns(&found["events"], &["event"]), json!([["order_paid"], ["refund_due"]]));
+    write_integrity(&intact, &Integrity { fork: Some(Fork::default()), ..Integrity::default() });
+    assert_refused(&plan(&old, &["--from", &intact, "--discard", &damaged, "--floor", "CPN=9"]), 5, &["records a fork"]);
+
+    append(&intact, 0, sale(1, 1), true);
+    append(&damaged, 0, sale(2, 1), true);
+    assert_eq!(compare(&old, &[&intact, &damaged], 12, &["has forked"])["common_index"], found["common_index"]);
+}
+
+#[test]
+fn recorded_fork_allows_a_floor_only_with_the_other_history() {
+    let (old, [kept, behind, other]) = copies();
+    append(&kept, 0, sale(1, 1), true);
+    append(&other, 1, sale(2, 2), true);
+    let repair =
+        |finished_at_ms| Integrity { repairs: vec![Repair { finished_at_ms, ..Repair::default() }], ..Integrity::default() };
+    for (integrity, is_hinted) in [(repair(Some(1)), true), (repair(None), false)] {
+        write_integrity(&kept, &integrity);
+        assert_eq!(has_hint(&plan(&old, &["--from", &kept])), is_hinted);
+    }
+
+    write_integrity(
+        &kept,
+        &Integrity { fork: Some(Fork { node_id: 1, other_node_id: 3, log_index: 4 }), ..Integrity::default() },
+    );
+    assert!(!has_hint(&plan(&old, &["--from", &kept])));
+    compare(&old, &[&kept, &behind], 0, &["one history", "records a fork between nodes 1 and 3"]);
+    let with_floor = |more: &[&str]| plan(&old, &[&["--from", &kept, "--floor", "CPN=9"], more].concat());
+    assert_refused(&with_floor(&[]), 5, &["records a fork", "--discard"]);
+    assert_refused(&with_floor(&["--discard", &behind]), 5, &["the same history"]);
+    assert_refused(&with_floor(&["--discard", &kept]), 2, &["both --from and --discard"]);
+    assert_refused(&with_floor(&["--discard", &other]), 0, &["is given up"]);
+
+    flip_a_bit(&Path::new(&kept).join("INTEGRITY"));
+    assert_refused(&with_floor(&[]), 5, &["unreadable INTEGRITY"]);
+    assert!(!has_hint(&plan(&old, &["--from", &kept])));
+}
+
+#[test]
+fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
+    let (old, [kept, other]) = copies();
+    let [from, to] = [7, 8].map(|byte| SerialKey::from_bytes([byte; 32]).key_check());
+    let (code, first) = (SeriesCode::new("NEW").unwrap(), StampNumber::new(0).unwrap());
+    let terms = SeriesTerms::new(code, first, 10, 10_000, 60_000, from).unwrap();
+    append(&kept, 0, vec![Command::RotateSerialKey { from, to }], true);
+    append(&other, 0, vec![Command::OpenSeries(terms)], true);
+
+    assert_refused(&plan(&old, &["--from", &kept, "--discard", &other, "--floor", "NEW=1"]), 5, &["has replaced"]);
+    let key_file = old.path("new.key");
+    fs::write(&key_file, "08".repeat(32)).unwrap();
+    let keys = format!("serials.more_key_files={}", key_file.display());
+    let apply = ["recover", "apply", "--from", &kept, "--discard", &other, "--confirm", "test", "--set", &keys];
+    assert_eq!(columns(&NewCluster::of(1).json(&apply)["gaps"], &["series"]), json!([["CPN"]]));
+}
+
+#[test]
+fn directories_that_cannot_be_compared_are_refused() {
+    let (old, [one, damaged]) = copies();
+    let mut foreign = one_node();
+    let foreign_dir = foreign.data_dir(1).to_str().unwrap().to_owned();
+    let refused = |dirs: &[&str], code, words: &[&str]| {
+        let output = compare_as(&old, "table", dirs);
+        assert_refused(&output, code, words);
+        assert!(output.stdout.is_empty());
+    };
+    refused(&[&one], 2, &["at least two"]);
+    refused(&[&one, &format!("{one}/.")], 2, &["at least two"]);
+    refused(&[&one, &foreign_dir], 5, &["in use", "stop the node"]);
+    stop(&mut foreign);
+    refused(&[&one, &foreign_dir], 5, &["different clusters"]);
+    assert_refused(&plan(&old, &["--from", &one, "--discard", &foreign_dir]), 5, &["different clusters"]);
+    refused(&[&one, &format!("{one}/missing")], 5, &["is not a data directory"]);
+    fs::write(Path::new(&damaged).join("ledger/CURRENT"), "").unwrap();
+    refused(&[&one, &damaged], 12, &[&damaged, "corrupt"]);
+}
