@@ -22,8 +22,11 @@ pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Timeout of one inspection, which may read a record from disk. Scaled with the heartbeat.
 pub(crate) const INSPECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Repairs that a data directory remembers, and so the most that `repair.max_per_day` can count.
+/// Repairs that a data directory remembers, which is more than `repair.max_per_day` can allow.
 pub(crate) const REPAIRS_LISTED_MAX: usize = 100;
+/// Starts that a data directory remembers. An old copy is noticed by a start that it lacks, unless
+/// it was restarted this often before a peer could object.
+pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
 /// The period of `repair.max_per_day`, in milliseconds.
 pub(crate) const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
 /// Repairs whose damaged log tails are kept. Each is at most one write-ahead log. Of whole stores,

@@ -7,7 +7,7 @@
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
 //! RESTORING   present until a restore is complete; no node starts on the directory meanwhile
 //! ADDRESSES   member addresses that were set offline, until the log has them
-//! INTEGRITY   the node's latest start, its repairs, and any fork
+//! INTEGRITY   the node's latest starts, its repairs, and any fork
 //! MARK        a lower bound of what the log holds
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use

@@ -94,7 +94,7 @@ where
                 let declines_to_lead = draining.is_local_draining() || in_repair;
                 let response =
                     wire::append_result_to_wire(&result, time.local_ms(), low_disks.is_local_low(), declines_to_lead);
-                Ok(AppendResponse { start: gate.run.start, in_repair, ..response })
+                Ok(AppendResponse { start: gate.run.start(), in_repair, ..response })
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });

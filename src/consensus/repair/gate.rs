@@ -15,14 +15,23 @@ use crate::planted::{self, DiskBug};
 use crate::proto::storage::{Fork, MemberMark, Repair, RepairCause};
 
 /// The identity of one run of a node.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(crate) struct Run {
     pub(crate) node_id: u64,
     /// Random, so that it differs even between two runs on copies of one disk.
     pub(crate) nonce: u64,
-    /// See `Integrity::last_start`. Both are 0 if the store does not keep it.
-    pub(crate) start: u64,
-    pub(crate) previous_start: u64,
+    /// `Integrity::starts`, which end with this one. Empty if the store does not keep them.
+    pub(crate) starts: Vec<u64>,
+}
+
+impl Run {
+    pub(crate) fn start(&self) -> u64 {
+        self.starts.last().copied().unwrap_or(0)
+    }
+
+    fn has_forgotten(&self, start: u64) -> bool {
+        self.starts.first().is_some_and(|oldest| start > *oldest) && !self.starts.contains(&start)
+    }
 }
 
 /// Tells whether this node's log or ledger has so many entries.
@@ -55,8 +64,6 @@ struct State {
     leader_term: u64,
     /// A repair that needs a restart.
     next_repair: Option<(RepairCause, String)>,
-    /// A start of this node that a peer knows, and this directory does not.
-    forgotten_start: u64,
     fork: Option<Fork>,
     waits_for: Vec<u64>,
     is_history_lost: bool,
@@ -91,12 +98,11 @@ impl Gate {
             followers_in_repair: BTreeSet::new(),
             leader_term: 0,
             next_repair: None,
-            forgotten_start: 0,
             fork,
             waits_for: Vec::new(),
             is_history_lost: false,
         };
-        state.merge(&MemberMark { node_id: run.node_id, entries: 0, start: run.start });
+        state.merge(&MemberMark { node_id: run.node_id, entries: 0, start: run.start() });
         Self { run, repair, holds, starting: Semaphore::new(0), state: Mutex::new(state) }
     }
 
@@ -121,8 +127,7 @@ impl Gate {
 
     /// Whether the ledger was discarded, and is not rebuilt yet.
     pub(crate) fn is_rebuilding(&self) -> bool {
-        let discards = |repair: &Repair| matches!(repair.cause(), RepairCause::Corruption | RepairCause::Divergence);
-        self.repair.as_ref().is_some_and(discards) && self.phase() != Phase::Trusted
+        self.repair.as_ref().is_some_and(|repair| repair.cause().discards_stores()) && self.phase() != Phase::Trusted
     }
 
     /// Checks that this node may take entries or a snapshot from the leader of `term`. Returns the
@@ -194,10 +199,8 @@ impl Gate {
         PeerError::Stopped(self.state.lock().next_repair.get_or_insert((cause, detail)).1.clone())
     }
 
-    /// The repair that was demanded, and a start that the next one must exceed.
-    pub(crate) fn demanded_repair(&self) -> Option<((RepairCause, String), u64)> {
-        let state = self.state.lock();
-        state.next_repair.clone().map(|repair| (repair, state.forgotten_start))
+    pub(crate) fn demanded_repair(&self) -> Option<(RepairCause, String)> {
+        self.state.lock().next_repair.clone()
     }
 
     pub(crate) fn fork(&self) -> Option<Fork> {
@@ -250,7 +253,6 @@ impl Gate {
     pub(crate) fn learn_marks<'a>(&self, marks: impl IntoIterator<Item = &'a MemberMark>) -> Result<(), PeerError> {
         for mark in marks {
             if let Some(lacks) = self.lacks(mark) {
-                self.state.lock().forgotten_start = mark.start;
                 let detail = format!("{lacks}: its data directory is an older copy, or its disk lost synced writes");
                 return Err(self.demand_repair(RepairCause::OldCopy, detail));
             }
@@ -260,7 +262,7 @@ impl Gate {
     }
 
     fn lacks(&self, mark: &MemberMark) -> Option<String> {
-        let Run { node_id, start, previous_start, .. } = self.run;
+        let node_id = self.run.node_id;
         if mark.node_id != node_id || DiskBug::IgnoreMemberMarks.is_active() || planted::disables_repair() {
             return None;
         }
@@ -273,7 +275,7 @@ impl Gate {
             Some(format!("this node acknowledged the log up to index {} but lacks that entry", mark.entries - 1))
         } else {
             // A run that began in repair has been caught up with all earlier ones.
-            let is_forgotten = self.repair.is_none() && start > 0 && mark.start > previous_start && mark.start != start;
+            let is_forgotten = self.repair.is_none() && self.run.has_forgotten(mark.start);
             is_forgotten.then(|| "a peer knows of a start of this node that it has no record of".to_owned())
         }
     }

@@ -232,7 +232,7 @@ sections! {
         /// Most automatic repairs in 24 hours. A node that needs more exits, because its disk keeps
         /// failing. Torn writes, which any power cut can leave, do not count.
         /// If wrong: if too high, a failing disk stays in service.
-        max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: limits::REPAIRS_LISTED_MAX as u64 };
+        max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: limits::REPAIRS_LISTED_MAX as u64 - 1 };
         /// Treats every start as one on an old copy of the disk: the node votes only after a leader,
         /// or all other voters, have confirmed what it may have forgotten. Set it on all nodes if
         /// disks can be reverted to snapshots, or lose synced writes in a power cut.

@@ -58,7 +58,7 @@ use crate::domain::{KeyCheck, LedgerView as _};
 use crate::limits::{MEMBER_CONTACT_TIMEOUT, STATUS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
 use crate::proto::storage::AddressChange;
 use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
+use crate::storage::{DataDir, LedgerMeta, LedgerStore as _, RocksLog, StorageError};
 use crate::transport::gateways;
 use crate::transport::peers::contact;
 use crate::transport::security::Dialer;
@@ -214,6 +214,16 @@ async fn start(
     let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
     let peers = peers.with_snapshot_rate(config.raft.snapshot_max_rate.bytes());
     let repairer = Repairer::new(config, data.clone())?;
+    let named = configured_members(config);
+    let check_disk = async |known: LedgerMeta| {
+        let address_change = addresses::load(&identity, &known).map_err(|error| fatal::of_storage(&error))?;
+        contact::check_disk(&identity, &at.peer, &known, &named).await.map_err(join::wrong_disk)?;
+        Ok::<_, Failure>(address_change)
+    };
+    let checked = match repairer.members_during_rebuild() {
+        Some(known) => Some(check_disk(known).await?),
+        None => None,
+    };
     let (log, ledger) = repairer.open_stores(config, &identity, &peers).await?;
     let repairs_before = repairer.count();
     let NodeIdentity { node_id, cluster_id, .. } = data.identity();
@@ -223,9 +233,10 @@ async fn start(
         applied = ledger.meta().applied.map(|at| at.index),
         "log and ledger are open"
     );
-    let address_change = addresses::load(&identity, &ledger.meta()).map_err(|error| fatal::of_storage(&error))?;
-    let named = configured_members(config);
-    contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;
+    let address_change = match checked {
+        Some(address_change) => address_change,
+        None => check_disk(ledger.meta()).await?,
+    };
     // A node that joined with a token was checked against the token, and the configured members do
     // not know it.
     if config.node.id != 0 {

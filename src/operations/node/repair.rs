@@ -16,7 +16,9 @@ use crate::operations::exit::Failure;
 use crate::planted;
 use crate::proto::storage::{AppliedMembership, Repair, RepairCause};
 use crate::storage::offline::SelfRepair;
-use crate::storage::{DataDir, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog, StorageError};
+use crate::storage::{
+    DataDir, LedgerMeta, LogPosition, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog, StorageError,
+};
 use crate::transport::{ClusterIdentity, GrpcPeers};
 
 /// The end of a node's run, other than a requested stop.
@@ -52,6 +54,16 @@ impl Repairer {
         done.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))
     }
 
+    /// The members as this node last applied them, if its ledger is unusable or not yet rebuilt.
+    pub(super) fn members_during_rebuild(&self) -> Option<LedgerMeta> {
+        let record = self.0.record();
+        let was_rebuilt = |repair: &Repair| repair.must_set_aside || repair.cause().discards_stores();
+        record
+            .unfinished()
+            .is_some_and(was_rebuilt)
+            .then(|| LedgerMeta { membership: record.membership, ..LedgerMeta::default() })
+    }
+
     /// Opens the log and the ledger, or new ones if they are beyond repair. Replaying the
     /// write-ahead logs after a crash can take seconds.
     pub(super) async fn open_stores(
@@ -61,8 +73,9 @@ impl Repairer {
         peers: &GrpcPeers,
     ) -> Result<(RocksLog, RocksLedger), Ended> {
         if let Some(repair) = self.0.due().map_err(fatal::from_open_error)?.filter(|repair| repair.must_set_aside) {
+            let committed = self.0.committed().map_err(|error| fatal::of_storage(&error))?;
             tokio::select! {
-                () = self.wait_for_permit(config, identity, peers, &repair) => {}
+                () = self.wait_for_permit(config, identity, peers, &repair, committed) => {}
                 ban = identity.banned() => return Err(join::banned(ban).into()),
             }
             let spare_bytes = config.node.disk_floor.bytes();
@@ -79,7 +92,14 @@ impl Repairer {
         }
     }
 
-    async fn wait_for_permit(&self, config: &Config, identity: &ClusterIdentity, peers: &GrpcPeers, repair: &Repair) {
+    async fn wait_for_permit(
+        &self,
+        config: &Config,
+        identity: &ClusterIdentity,
+        peers: &GrpcPeers,
+        repair: &Repair,
+        committed: Option<LogPosition>,
+    ) {
         let (me, record) = (identity.data().identity().node_id, self.0.record());
         let recorded = record.membership.iter().flat_map(AppliedMembership::members);
         let mut members = configured_members(config).members;
@@ -95,7 +115,7 @@ impl Repairer {
             "this node needs new stores: it keeps the old ones until a leader confirms that a majority has all their data"
         );
         let within = limits::scaled_timeout(limits::REBUILD_PERMIT_TIMEOUT, config.raft.heartbeat);
-        while !may_discard(me, &links, within).await {
+        while !may_discard(me, committed, &links, within).await {
             sleep(limits::REBUILD_RETRY_DELAY).await;
         }
     }

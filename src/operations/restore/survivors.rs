@@ -209,9 +209,24 @@ impl Survivors {
         Ok(later)
     }
 
+    /// A log that a repair has cut reads cleanly, but its node remembers what it had synced.
+    fn check_nothing_synced_is_lost(&self) -> Result<(), Failure> {
+        let last_index = self.directories.all.iter().map(|survivor| survivor.node.last_index()).max();
+        for (dir, record) in &self.directories.integrity {
+            let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
+            if let Some(synced) = synced.filter(|synced| Some(synced.index) > last_index) {
+                let (dir, index) = (dir.display(), synced.index);
+                let message = format!("a floor cannot be checked: {dir} had synced log index {index}, which no directory has");
+                return Err(Failure::new(Code::RefusedForSafety, message, "leave out --floor to seal the series"));
+            }
+        }
+        Ok(())
+    }
+
     /// Checks that no history is known to be missing from the evidence against a floor.
     fn check_evidence(&self) -> Result<(), Failure> {
         self.directories.check_readable()?;
+        self.check_nothing_synced_is_lost()?;
         let Some((dir, fork)) = self.directories.recorded_fork().filter(|_| self.relation != Relation::Fork) else {
             return Ok(());
         };

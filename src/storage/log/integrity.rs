@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use super::framing;
 use crate::domain::FeatureLevel;
 use crate::limits;
-use crate::proto::storage::{Integrity, LogMark, Repair, RepairCause};
+use crate::proto::storage::{Integrity, LogMark, Repair, RepairCause, VoterSet};
 use crate::storage::codec::corrupt;
 use crate::storage::files::{read_file, replace_file};
 use crate::storage::{LogPosition, StorageError};
@@ -36,6 +36,8 @@ pub(crate) enum NoRepair {
     TurnedOff,
     #[error("it is the only voter")]
     OnlyVoter,
+    #[error("the other voters are no majority")]
+    NoOtherMajority,
     #[error("its disk keeps failing: it has reached repair.max_per_day")]
     TooOften,
 }
@@ -49,21 +51,30 @@ impl RepairPolicy {
         let is_recent = |other: &&Repair| repair.started_at_ms.abs_diff(other.started_at_ms) < limits::REPAIR_PERIOD_MS;
         let faults = record.repairs.iter().filter(is_recent).filter(|other| is_fault(other)).count() as u64;
         let voter_sets = record.membership.iter().flat_map(|applied| &applied.membership).flat_map(|it| &it.voter_sets);
+        let others_in = |set: &VoterSet| set.node_ids.iter().filter(|voter| **voter != node_id).count();
+        let others_are_a_majority = voter_sets.clone().all(|set| 2 * others_in(set) > set.node_ids.len());
         let has_other_voters = voter_sets.flat_map(|set| &set.node_ids).any(|voter| *voter != node_id);
         let obstacles = [
             (record.fork.is_some(), NoRepair::Forked),
             (level < FeatureLevel::TWO, NoRepair::LevelTooLow),
             (!self.automatic, NoRepair::TurnedOff),
             (is_fault(repair) && !has_other_voters, NoRepair::OnlyVoter),
+            (repair.must_set_aside && !others_are_a_majority, NoRepair::NoOtherMajority),
             (is_fault(repair) && faults > self.max_per_day, NoRepair::TooOften),
         ];
         obstacles.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, obstacle)| Err(obstacle))
     }
 }
 
+impl RepairCause {
+    pub(crate) const fn discards_stores(self) -> bool {
+        matches!(self, Self::Corruption | Self::Divergence)
+    }
+}
+
 impl Repair {
     pub(crate) fn new(cause: RepairCause, detail: String, started_at_ms: u64) -> Self {
-        let must_set_aside = matches!(cause, RepairCause::Corruption | RepairCause::Divergence);
+        let must_set_aside = cause.discards_stores();
         Self { cause: cause.into(), detail, started_at_ms, must_set_aside, ..Self::default() }
     }
 
@@ -82,6 +93,23 @@ impl Repair {
 impl Integrity {
     pub(crate) fn unfinished(&self) -> Option<&Repair> {
         self.repairs.last().filter(|repair| repair.finished_at_ms.is_none())
+    }
+
+    pub(crate) fn add_start(&mut self, now_ms: u64) {
+        if self.starts.is_empty() {
+            self.starts.push(0);
+        }
+        self.starts.push(now_ms.max(self.starts.last().map_or(0, |last| last + 1)));
+        self.starts.drain(..self.starts.len().saturating_sub(limits::STARTS_LISTED_MAX));
+    }
+
+    /// Ends repair `number`, unless a later one has taken over. The starts that the directory had
+    /// forgotten no longer matter; `known_start` is the latest that a peer knows.
+    pub(crate) fn finish(&mut self, number: u64, known_start: u64, now_ms: u64) {
+        if let Some(repair) = self.repairs.last_mut().filter(|last| last.number == number) {
+            repair.finished_at_ms = Some(now_ms);
+            self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
+        }
     }
 
     /// Adds a repair. It takes over what is left of an unfinished one.
@@ -139,7 +167,7 @@ impl IntegrityFile {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::storage::{AppliedMembership, Membership, VoterSet};
+    use crate::proto::storage::{AppliedMembership, Membership};
 
     const POLICY: RepairPolicy = RepairPolicy { automatic: true, max_per_day: 2, distrust_restarts: false };
 
@@ -155,10 +183,11 @@ mod tests {
     fn only_recent_faults_count_towards_the_limit() {
         use RepairCause::{Corruption, LostWrites, OldCopy, TornWrite};
         let check = |voters: &[u64], repairs: &[_]| POLICY.check(&after(voters, repairs), 1, FeatureLevel::TWO);
-        assert_eq!(check(&[1, 2], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 24)]), Err(NoRepair::TooOften));
-        assert_eq!(check(&[1, 2], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 25)]), Ok(()));
-        assert_eq!(check(&[1, 2], &[(TornWrite, 1), (TornWrite, 1), (OldCopy, 2), (Corruption, 3), (TornWrite, 4)]), Ok(()));
+        assert_eq!(check(&[1, 2, 3], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 24)]), Err(NoRepair::TooOften));
+        assert_eq!(check(&[1, 2, 3], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 25)]), Ok(()));
+        assert_eq!(check(&[1, 2, 3], &[(TornWrite, 1), (TornWrite, 1), (OldCopy, 2), (Corruption, 3), (TornWrite, 4)]), Ok(()));
         assert_eq!([LostWrites, TornWrite].map(|cause| check(&[1], &[(cause, 1)])), [Err(NoRepair::OnlyVoter), Ok(())]);
+        assert_eq!([Corruption, OldCopy].map(|cause| check(&[1, 2], &[(cause, 1)])), [Err(NoRepair::NoOtherMajority), Ok(())]);
     }
 
     #[test]

@@ -17,7 +17,8 @@ use crate::storage::log::integrity::IntegrityFile;
 use crate::storage::log::recovery::{self, BadTail};
 use crate::storage::log::{OpenedLog, mark};
 use crate::storage::{
-    DataDir, LedgerStore as _, MemoryBudget, NoRepair, OpenError, RepairPolicy, RocksLedger, RocksLog, StorageError, wal,
+    DataDir, LedgerStore as _, LogPosition, MemoryBudget, NoRepair, OpenError, RepairPolicy, RocksLedger, RocksLog,
+    StorageError, wal,
 };
 
 /// Every method blocks. Cheap to clone.
@@ -35,6 +36,11 @@ impl SelfRepair {
 
     pub(crate) fn record(&self) -> Integrity {
         self.integrity.get()
+    }
+
+    /// The commit position in the log's mark, which outlives a corrupt store.
+    pub(crate) fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
+        Ok(mark::read(self.data.path())?.and_then(|mark| mark.committed))
     }
 
     fn check(&self, record: &Integrity) -> Result<(), NoRepair> {
@@ -104,7 +110,7 @@ impl SelfRepair {
         self.data.require_log()?;
         let (path, found) = (self.data.path(), mark::read(self.data.path())?);
         // Releases that wrote no mark did not record their starts either.
-        let is_mark_lost = found.is_none() && self.record().last_start > 0;
+        let is_mark_lost = found.is_none() && !self.record().starts.is_empty();
         let mark = found.filter(|_| !DiskBug::IgnoreLostTail.is_active()).unwrap_or_default();
         let tail = recovery::find_bad_tail(&self.data.log_path())?;
         if let Some(tail) = &tail {

@@ -75,6 +75,11 @@ fn cluster_stays_down_when_every_copy_is_lost() {
     until("it says so", || sales.cluster.log(sales.victim).contains("\"history_lost\""));
     until_status_says(&sales.cluster, &["stampede recover"]);
     assert_sells_nothing(&sales.cluster);
+
+    sales.cluster.kill(sales.victim);
+    let dir = sales.cluster.data_dir(sales.victim).display().to_string();
+    let planned = sales.cluster.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]);
+    assert!(planned.status.code() == Some(5) && String::from_utf8_lossy(&planned.stderr).contains("had synced"), "{planned:?}");
 }
 
 /// No running node can recognise this copy, so it is outside the promise.

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::catch_up::write_and_purge;
-use super::damage::{assert_refuses, by_role, sell, until_repaired};
+use super::damage::{assert_refuses, by_role, copy, sell, snapshot_disk, until_repaired};
 use super::divergence::change_the_account_of;
 use crate::harness::{Cluster, until};
 
@@ -90,4 +90,15 @@ fn diverged_node_is_rebuilt_from_a_snapshot() {
     until("all hold the same", || cluster.same_digest());
     assert!(cluster.log(node).contains("snapshot_receiving"), "{}", cluster.log(node));
     assert_eq!(cluster.json(Some(node), &["order", "get", order])["account_id"], "buyer");
+}
+
+#[test]
+fn corrupt_copy_of_a_running_node_is_refused() {
+    let mut cluster = Cluster::running();
+    let [_, node, _] = by_role(&cluster);
+    let (snapshot, other) = (snapshot_disk(&cluster, node), cluster.add());
+    fs::write(snapshot.join("ledger/CURRENT"), "damaged").unwrap();
+    copy(&snapshot, &cluster.data_dir(other));
+    assert_refuses(&mut cluster, other, 22, &format!("node {node} is a member at"));
+    assert!(has_damaged_ledger(&cluster, other, "."));
 }

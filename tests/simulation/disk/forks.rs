@@ -106,3 +106,17 @@ fn snapshot_of_another_history_is_not_installed() {
         assert!(cluster.world.counts().contains_key("snapshots sent"));
     });
 }
+
+#[test]
+fn corrupt_node_with_the_true_history_keeps_its_stores() {
+    for (seed, writes) in (0..).zip([0, 9]) {
+        run_scenario(seed, with_voters(3), |cluster, _workload| async move {
+            let holder = fork(&cluster, writes, false).await;
+            cluster.corrupt(holder);
+            cluster.start(holder).await;
+            sleep(3 * A_WHILE).await;
+            assert!(cluster.log(holder).must_set_aside());
+            assert!(crate::directed::others(holder).into_iter().all(|node_id| report(&cluster, node_id).fork.is_some()));
+        });
+    }
+}

@@ -146,10 +146,11 @@ impl Cluster {
     /// Empties the stores of a starting node once the leader permits it, unless it crashes first.
     pub async fn set_aside(&self, node_id: u64) -> bool {
         let (life, peers) = (self.network.life(node_id), SimPeers::new(self.network.clone(), node_id));
+        let committed = self.log(node_id).lock().stored.durable.committed;
         loop {
             let others = self.members().into_iter().filter(|other| *other != node_id);
             let links: Vec<_> = others.map(|other| peers.link(other, "")).collect();
-            let is_permitted = may_discard(node_id, &links, PERMIT_TIMEOUT).await;
+            let is_permitted = may_discard(node_id, committed, &links, PERMIT_TIMEOUT).await;
             if self.network.life(node_id) != life {
                 return false;
             }

@@ -279,11 +279,18 @@ fn old_copy_is_noticed_by_a_start_that_it_lacks() {
         write_three(&workload, leader).await;
         crash(&cluster, &[leader, victim]);
         cluster.revert_disk(victim, copy);
+        // A start that no peer sees must not erase the evidence.
+        cluster.start(victim).await;
+        cluster.crash(victim);
         start(&cluster, &[victim, stale]).await;
         assert_no_leader(&cluster).await;
         assert_eq!(current(&cluster, victim).cause, RepairCause::OldCopy);
         cluster.start(leader).await;
         assert_recovers(&cluster, &workload).await;
+        cluster.crash(victim);
+        cluster.start(victim).await;
+        assert_recovers(&cluster, &workload).await;
+        assert_eq!(causes(&cluster, victim), [RepairCause::OldCopy], "one repair settles it");
     });
 }
 

@@ -22,7 +22,7 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
+    pub(super) fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
         self.inner.gate.record_fork(Fork { node_id: self.inner.settings.node_id, other_node_id, log_index })
     }
 

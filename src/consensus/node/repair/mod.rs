@@ -31,10 +31,8 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     now_ms: u64,
 ) -> Result<Arc<Gate>, StorageError> {
     let (store, before) = (log.store(), log.store().integrity());
-    let start = now_ms.max(before.last_start + 1);
-    store.update_integrity(move |record| record.last_start = start).await?;
-    let nonce = random_nonce(RT::thread_rng());
-    let run = Run { node_id, nonce, start: store.integrity().last_start, previous_start: before.last_start };
+    store.update_integrity(move |record| record.add_start(now_ms)).await?;
+    let run = Run { node_id, nonce: random_nonce(RT::thread_rng()), starts: store.integrity().starts };
     let distrusts = store.repair_policy().distrust_restarts && !DiskBug::TrustRestarts.is_active();
     let restart = || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
     let repair = before.unfinished().cloned().or_else(|| distrusts.then(restart));

@@ -11,7 +11,7 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::repair::gate::Phase;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
-use crate::proto::storage::{AppliedMembership, Fork, Integrity, MemberMark, Repair, RepairCause};
+use crate::proto::storage::{AppliedMembership, Fork, MemberMark, Repair, RepairCause};
 use crate::storage::codec::corrupt;
 use crate::storage::{LedgerStore, LogStore, StorageError};
 
@@ -58,13 +58,9 @@ where
         if let Some(fork) = gate.fork() {
             return if saved.fork.replace(fork).is_none() { self.halt_for(fork).await } else { Ok(()) };
         }
-        if let Some(((cause, detail), forgotten_start)) = gate.demanded_repair() {
+        if let Some((cause, detail)) = gate.demanded_repair() {
             let repair = Repair::new(cause, detail.clone(), self.inner.time.local_ms());
-            let begin = move |record: &mut Integrity| {
-                record.last_start = record.last_start.max(forgotten_start);
-                record.begin(repair);
-            };
-            store.update_integrity(begin).await?;
+            store.update_integrity(|record| record.begin(repair)).await?;
             return Err(if cause == RepairCause::OldCopy { StorageError::Unusable(detail) } else { corrupt("ledger", detail) });
         }
         match gate.phase() {
@@ -108,13 +104,8 @@ where
         self.inner.log.flush().await?;
         let (number, now_ms) = (repair.number, self.inner.time.local_ms());
         if repair.cause() != RepairCause::Restart {
-            let finish = move |record: &mut Integrity| {
-                // A later repair may have been recorded meanwhile.
-                if let Some(repair) = record.repairs.last_mut().filter(|last| last.number == number) {
-                    repair.finished_at_ms = Some(now_ms);
-                }
-            };
-            self.inner.log.store().update_integrity(finish).await?;
+            let known_start = self.inner.gate.mark_of(self.inner.gate.run.node_id).map_or(0, |own| own.start);
+            self.inner.log.store().update_integrity(move |record| record.finish(number, known_start, now_ms)).await?;
         }
         self.inner.gate.finish_repair();
         self.allow_elections();

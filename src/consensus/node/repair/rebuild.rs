@@ -22,15 +22,16 @@ use crate::limits;
 use crate::planted::DiskBug;
 use crate::proto::raft::{InspectRequest, RepairPhase};
 use crate::proto::storage::RepairCause;
-use crate::storage::{LedgerStore, LogStore};
+use crate::storage::{LedgerStore, LogPosition, LogStore};
 
 /// On the leader: the node that was last permitted to rebuild, and when. It does not respond until
 /// it has replaced its stores.
 pub(crate) type RebuildPermit<RT> = Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>;
 
-/// Asks the members once whether the stopped node `node_id` may discard its stores.
-pub async fn may_discard(node_id: u64, members: &[impl PeerLink], within: Duration) -> bool {
-    let request = InspectRequest { node_id, asks_to_discard: true, ..InspectRequest::default() };
+/// Asks the members once whether the stopped node `node_id`, whose commit position is `committed`,
+/// may discard its stores.
+pub async fn may_discard(node_id: u64, committed: Option<LogPosition>, members: &[impl PeerLink], within: Duration) -> bool {
+    let request = InspectRequest { node_id, asks_to_discard: true, committed, ..InspectRequest::default() };
     let responses = join_all(members.iter().map(|member| member.inspect(request, within))).await;
     responses.into_iter().flatten().any(|response| response.may_discard)
 }
@@ -45,7 +46,7 @@ where
 {
     /// Decides whether the stopped member `node_id` may discard its stores. Only a leader whose
     /// ledger may be copied agrees.
-    pub(super) async fn permit_rebuild(&self, node_id: u64) -> bool {
+    pub(super) async fn permit_rebuild(&self, node_id: u64, committed: Option<LogPosition>) -> bool {
         let can_supply = || self.hears_a_majority() && self.inner.divergence.may_copy_ledger(self.inner.settings.node_id);
         if !can_supply() {
             return false;
@@ -63,7 +64,19 @@ where
             }
             *permit = Some((node_id, TypeConfig::<RT>::now()));
         }
-        self.commit_barrier().await.is_some() && can_supply()
+        let Some(barrier) = self.commit_barrier().await else { return false };
+        if let Some(committed) = committed {
+            // After a fork, those stores may hold the only copy of the true history.
+            let is_contradicted = match self.history_point(None, committed.index).await {
+                Some(ours) => ours.term != committed.term,
+                None if committed.index > barrier.index => true,
+                None => return false,
+            };
+            if is_contradicted && self.record_fork(node_id, committed.index).is_err() {
+                return false;
+            }
+        }
+        can_supply()
     }
 
     /// Restarts a diverged node for a rebuild, if a majority is sound and has the same entries.

@@ -42,7 +42,7 @@ where
             Some(index) => self.history_point(None, index).await,
             None => None,
         };
-        let may_discard = request.asks_to_discard && self.permit_rebuild(request.node_id).await;
+        let may_discard = request.asks_to_discard && self.permit_rebuild(request.node_id, request.committed).await;
         // A node that is about to restart for a repair must not pass for a trusted one.
         let state = gate.demanded_repair().is_none().then(|| self.node_state());
         Ok(InspectResponse { state, mark: gate.mark_of(request.node_id), fork: gate.fork(), history, may_discard })
