@@ -111,10 +111,10 @@ pub(crate) enum Command {
         #[arg(long)]
         table: Option<PathBuf>,
     },
-    /// Run built-in scenarios with several seeds each; every run must pass.
+    /// Run scenarios with several seeds each; every run must pass.
     #[command(after_help = help::with_exit_codes(help::SUITE_EXAMPLES))]
     Suite {
-        /// Names of built-in scenarios (default: all but casn2024-full).
+        /// Built-in names or files (default: all built-in scenarios but casn2024-full).
         scenarios: Vec<String>,
         /// Number of seeds for each scenario.
         #[arg(long, default_value_t = 3)]

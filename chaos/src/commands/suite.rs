@@ -1,14 +1,14 @@
-//! The `suite` command: runs built-in scenarios with several seeds each, as the gate for a release.
+//! The `suite` command: runs scenarios with several seeds each, as the gate for a release.
 //!
 //! Runs are concurrent unless their scenario needs the whole machine ([`Scenario::alone`]). Each
 //! has its own folder, undo journal, watchdog, ports, disks and namespaces, and scans only for its
 //! own leftovers. They share nothing but the machine's capacity.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::thread;
 use std::time::Instant;
 
-use anyhow::ensure;
 use parking_lot::Mutex;
 
 use crate::checks::verdict::{Exit, FailOn, Objectives};
@@ -31,7 +31,7 @@ pub struct Options {
     /// Number of seeds for each scenario, starting at `first_seed`.
     pub seeds: u64,
     pub first_seed: u64,
-    /// Empty for all built-in scenarios without a bulk load.
+    /// Names or files. Empty for all built-in scenarios without a bulk load.
     pub scenarios: Vec<String>,
     /// Concurrent runs.
     pub jobs: u16,
@@ -53,9 +53,31 @@ pub fn default_jobs() -> u16 {
 
 /// A scenario with a seed.
 struct Planned<'a> {
-    scenario: &'a Scenario,
-    text: &'static str,
+    loaded: &'a Loaded,
     seed: u64,
+}
+
+struct Loaded {
+    /// The name or file that repeats it.
+    source: String,
+    scenario: Scenario,
+    text: String,
+}
+
+/// The named scenarios, each once, or the default ones.
+fn load(named: &[String]) -> anyhow::Result<Vec<Loaded>> {
+    let mut all = Vec::new();
+    if named.is_empty() {
+        for (name, text) in BUILT_IN {
+            all.push(Loaded { source: name.to_owned(), scenario: Scenario::parse(text)?, text: text.to_owned() });
+        }
+        all.retain(|one| runs_by_default(&one.scenario));
+    }
+    for source in named.iter().collect::<BTreeSet<_>>() {
+        let (scenario, text) = Scenario::load(source)?;
+        all.push(Loaded { source: source.clone(), scenario, text });
+    }
+    Ok(all)
 }
 
 /// The result of one run.
@@ -70,33 +92,22 @@ struct Done {
 /// selects. A scenario that this machine cannot run is reported as inconclusive.
 ///
 /// # Errors
-/// A scenario is not built in.
+/// A scenario is unknown or invalid.
 pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
-    for name in &options.scenarios {
-        ensure!(
-            BUILT_IN.iter().any(|(built_in, _)| built_in == name),
-            "{name} is not a built-in scenario; `stampede-chaos scenarios` lists them"
-        );
-    }
-    let is_wanted = |name: &str| options.scenarios.is_empty() || options.scenarios.iter().any(|wanted| wanted == name);
     let start = Instant::now();
     let (mut can_run, mut not_held) = (Vec::new(), Vec::new());
-    for (name, text) in BUILT_IN.into_iter().filter(|(name, _)| is_wanted(name)) {
-        let scenario = Scenario::parse(text)?;
-        if options.scenarios.is_empty() && !runs_by_default(&scenario) {
-            continue;
-        }
-        match doctor::missing(&scenario, &options.binaries.node) {
-            None => can_run.push((scenario, text)),
+    for loaded in load(&options.scenarios)? {
+        match doctor::missing(&loaded.scenario, &options.binaries.node) {
+            None => can_run.push(loaded),
             Some(missing) => {
+                let name = loaded.scenario.name;
                 say!("{name:<26} cannot run here: this machine lacks {missing}");
                 not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive, objectives: None });
             }
         }
     }
-    let planned = |(scenario, text)| options.seeds().map(move |seed| Planned { scenario, text, seed });
-    let all = can_run.iter().map(|(scenario, text)| (scenario, *text)).flat_map(planned);
-    let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.scenario.alone);
+    let all = can_run.iter().flat_map(|loaded| options.seeds().map(move |seed| Planned { loaded, seed }));
+    let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.loaded.scenario.alone);
     let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt);
     let mut done = run_concurrently(beside, options.jobs, one_run);
     done.extend(run_concurrently(alone, 1, one_run));
@@ -163,9 +174,10 @@ fn run_concurrently<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Don
 }
 
 fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> Done {
-    let (name, seed, begun) = (&one.scenario.name, one.seed, Instant::now());
-    let command = format!("stampede-chaos run {name} --seed {seed}{}", fail_on.flag());
-    let (scenario, text) = (one.scenario.clone(), one.text.to_owned());
+    let Loaded { source, scenario, text } = one.loaded;
+    let (name, seed, begun) = (&scenario.name, one.seed, Instant::now());
+    let command = format!("stampede-chaos run {source} --seed {seed}{}", fail_on.flag());
+    let (scenario, text) = (scenario.clone(), text.clone());
     let nodes = Nodes::Started(options.binaries.clone());
     let options = run::Options { scenario, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
     let result = drill_watching(None, fail_on, &options, interrupt);
@@ -203,6 +215,17 @@ mod tests {
         let lengths = scenarios.map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
         let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
         assert!(minutes < 120, "{minutes} minutes");
+    }
+
+    #[test]
+    fn named_scenarios_run_once_each_and_an_unknown_name_is_an_error() {
+        let sources = |named: &[&str]| {
+            let loaded = load(&named.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>());
+            loaded.map(|all| all.into_iter().map(|one| one.source).collect::<Vec<_>>())
+        };
+        assert_eq!(sources(&["smoke", "casn2024-full", "smoke"]).unwrap(), ["casn2024-full", "smoke"]);
+        assert_eq!(sources(&[]).unwrap().len(), BUILT_IN.len() - 1);
+        assert!(sources(&["smoke", "smok"]).unwrap_err().to_string().starts_with("smok is neither"));
     }
 
     #[test]

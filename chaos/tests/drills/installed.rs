@@ -11,7 +11,9 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use stampede_chaos::scenario::BUILT_IN;
 
+use crate::scenarios_hold::base;
 use crate::support::{Killed, TOOL, exclusive, node_program, until};
 
 const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
@@ -104,6 +106,22 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
     assert_eq!(demo.wait().unwrap().code(), Some(0));
 }
 
+/// The scenario to drill. The rate and timeouts of `smoke` overload unoptimised programs, so those
+/// get its faults under light traffic.
+fn smoke(scratch: &Path) -> PathBuf {
+    if std::env::var_os("PROGRAMS_TO_PACK").is_some() {
+        return "smoke".into();
+    }
+    let scenario = base()
+        .phases("1s", "9s", "2s")
+        .required_fault("kill-leader", "200ms", "500ms")
+        .required_fault("kill-follower", "3s", "500ms")
+        .required_fault("kill-all", "6s", "200ms");
+    let file = scratch.join("light-smoke.toml");
+    fs::write(&file, scenario.to_string()).unwrap();
+    file
+}
+
 #[test]
 fn archive_is_complete_and_runs_demo_and_drill() {
     let _machine = exclusive();
@@ -118,7 +136,14 @@ fn archive_is_complete_and_runs_demo_and_drill() {
     };
     demo_takes_an_order(command, scratch.path());
 
-    let printed = succeeds(command("stampede-chaos").args(["run", "smoke", "--seed", "1", "--fail-on", "safety"]));
+    let listed = succeeds(command("stampede-chaos").arg("scenarios"));
+    let names: Vec<&str> = listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(names, BUILT_IN.map(|(name, _)| name));
+    let planned = succeeds(command("stampede-chaos").args(["plan", "smoke"]));
+    assert!(planned.contains("kill-all"), "{planned}");
+
+    let mut drill = command("stampede-chaos");
+    let printed = succeeds(drill.arg("run").arg(smoke(scratch.path())).args(["--seed", "1", "--fail-on", "safety"]));
     assert!(printed.contains("\nsafety      held"), "{printed}");
     eprintln!("{}", printed.lines().find(|line| line.starts_with("objectives")).unwrap());
 }

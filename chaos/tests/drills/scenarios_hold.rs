@@ -42,13 +42,11 @@ impl Drop for Evidence {
 
 /// Runs the tool in a new folder, and asserts that it made one run and that safety held in it.
 /// Returns the folder and the run in it.
-fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
+fn run_safely(scenario: &str, arguments: &[&str]) -> (Evidence, PathBuf) {
     node_program();
     let evidence = Evidence(tempfile::tempdir().unwrap());
     let folder = evidence.0.path();
-    if let Some(scenario) = scenario {
-        std::fs::write(folder.join("short.toml"), scenario).unwrap();
-    }
+    std::fs::write(folder.join("short.toml"), scenario).unwrap();
     let output = Command::new(TOOL).args(arguments).args(["--fail-on", "safety"]).current_dir(folder).output().unwrap();
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     let said = format!("{stdout}{stderr}");
@@ -62,7 +60,7 @@ fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf)
 
 /// [`run_safely`] for this scenario, with seed 1.
 pub fn run_scenario(scenario: &ScenarioBuilder) -> (Evidence, PathBuf) {
-    run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1"])
+    run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1"])
 }
 
 /// A drill whose fault phase has this length and these faults.
@@ -141,7 +139,7 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     let light = base().with("cluster.tls = true").with("traffic.shares.through_rest = '30%'");
     scenario.extend(toml::from_str::<toml::Table>(&light.to_string()).unwrap());
     assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
-    let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--keep-data"]);
+    let (_folder, run) = run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--keep-data"]);
     assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());
     let is_effect = |record: &Record| matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective);
     let is_arrival = |record| {
@@ -160,7 +158,7 @@ fn member_is_replaced_over_tls() {
     let _machine = shared();
     // With roles, the log also records who asked for each membership change.
     let scenario = base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
-    let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--tls"]);
+    let (_folder, run) = run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--tls"]);
     let kept = std::fs::read_to_string(RunFolder::open(&run).unwrap().scenario()).unwrap();
     assert!(Scenario::parse(&kept).unwrap().cluster.tls, "`shrink` starts from this file");
 }
@@ -279,9 +277,9 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
 
 #[test]
 fn suite_runs_the_named_scenario() {
-    // The suite runs built-in scenarios only, and even the shortest loads unoptimised nodes fully.
-    let _machine = exclusive();
-    run_safely(None, &["suite", "clean", "--seeds", "1", "--jobs", "1"]);
+    let _machine = shared();
+    // Even the lightest built-in scenario overloads unoptimised nodes.
+    run_safely(&base().phases("1s", "2s", "1s").to_string(), &["suite", "short.toml", "--seeds", "1", "--jobs", "1"]);
 }
 
 fn history(run: &Path) -> impl Iterator<Item = Record> {
