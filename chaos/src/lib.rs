@@ -47,6 +47,8 @@ pub mod proto;
 pub mod report;
 pub mod run;
 pub mod scenario;
+#[doc(hidden)]
+pub mod testing;
 pub mod traffic;
 pub mod util;
 

@@ -199,7 +199,11 @@ pub const DISTRUSTED_WITHIN: Duration = Duration::from_millis(3_500);
 pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for a drained leader to transfer leadership: enough for many attempts.
 pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
-/// Age of the backup that a node is started from. Many entries are acknowledged in that time.
+/// Time for a damaged node to rejoin. It may need an election, and then a snapshot.
+pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
+/// Polling interval of a node that is rejoining. Each status goes into the history.
+pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Span of the writes that a lost tail or an old copy lacks. Many are acknowledged in that time.
 pub const BACKUP_AGE: Duration = Duration::from_millis(500);
 /// Delay that can be added to a link. A cluster cannot work with more than its longest election
 /// timeout.
@@ -253,7 +257,7 @@ pub const FREEZE_SLACK: Duration = Duration::from_secs(5);
 pub const DISK_FAILURE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a fault waits for the state that it needs, such as a leader.
 pub const TARGET_WAIT_MAX: Duration = Duration::from_secs(5);
-/// Time for a node to exit after it was made to read all its data, if it found corruption.
+/// Time for a node to react after it was made to read all its data, if it found corruption.
 pub const CORRUPTION_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for a leader to begin a requested leadership transfer. It first waits for a follower to
 /// catch up.

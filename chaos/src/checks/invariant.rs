@@ -124,10 +124,11 @@ invariants! {
      least 95 % of the share before the first fault. The same holds for payments.";
 
     RaftSafety, "V16", "Raft safety: one leader per term, monotonic state, ordered indexes",
-    "A term has one leader, a node votes once per term, and purged ≤ snapshot ≤ applied ≤ committed \
-     ≤ last index. A node's term and snapshot index never decrease; its committed, applied and \
-     purged indexes decrease only across a restart. Exported logs agree, their terms never \
-     decrease, and no response has an older term than its entry.";
+    "A term has one leader, a node votes once per term, and purged ≤ snapshot ≤ applied ≤ \
+     committed ≤ last index. A node's committed, applied and purged indexes decrease only across a \
+     restart; its term and snapshot index only after an injected loss or a reported repair. \
+     Exported logs agree, their terms never decrease, and no response has an older term than its \
+     entry.";
 
     Notifications, "V17", "a payment notification takes effect once; 2xx only after commit",
     "Repeated deliveries of a payment notification have one effect and the same result. An accepted \
@@ -138,11 +139,13 @@ invariants! {
     "By the tool's clock, no order expires before its payment window has passed. In the final \
      scans, no order still awaits payment long after its window ended.";
 
-    DiskFaults, "V19", "a corrupted node exits; a wiped node rejoins as a new member",
-    "A node with corrupted data, a failed disk, or the wrong id or data directory exits with the \
-     matching code, and no node rejects intact data. Until it exits, a corrupted node keeps its \
-     vote and its committed entries. A node that lost its disk never takes part under its old id, \
-     and rejoins as a learner that becomes a voter.";
+    DiskFaults, "V19", "a damaged node repairs itself or exits; a wiped one joins as a new member",
+    "A node that has lost synced data reports a repair, which finishes under its own id, or exits \
+     with the matching code. So does a node that reads corrupted data; until then it keeps its \
+     vote and its committed entries. A node with a failed disk, or the wrong id or data directory, \
+     exits with the matching code. No node reports a fork, lost history, or damage that no fault \
+     explains. A node that lost its disk never takes part under its old id, and rejoins as a \
+     learner that becomes a voter.";
 
     FaultCoverage, "V20", "the required faults took effect, in the required state",
     "Each required fault took effect often enough, on a node in the required role. The evidence has \

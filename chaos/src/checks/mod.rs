@@ -67,6 +67,7 @@ use liveness::timeline::Acknowledged;
 use replication::corruption::corruption_is_reported;
 use replication::lost_disks::wiped_nodes_rejoin;
 use replication::raft::raft_invariants;
+use replication::repairs::repairs_match_faults;
 use replication::replicas::replicas_agree;
 
 #[doc(hidden)]
@@ -114,6 +115,7 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
         raft_invariants(evidence),
         corruption_is_reported(evidence),
         wiped_nodes_rejoin(evidence),
+        repairs_match_faults(evidence),
         faults_took_effect(evidence),
         overload_is_shed_in_order(evidence),
     ];

@@ -1,17 +1,18 @@
 //! Disk corruption: bit flips and torn writes.
 //!
-//! A node must detect a bit flip and exit with the code for corruption. A torn last write is not
-//! corruption: it was never acknowledged, and the node must carry on.
+//! A node must detect a bit flip, and repair itself or exit with the code for corruption. Half a
+//! record at the end of its log was never acknowledged, and the node must not exit.
 
 use std::path::PathBuf;
 
 use anyhow::Context;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Injection, Target, kill};
 use crate::cluster::collect;
 use crate::cluster::{Exit, Node};
 use crate::history::FaultStage;
+use crate::history::cluster::repair::{ListedRepair, RepairSample};
 use crate::host::bit_flip::{BitFlips, tear};
 use crate::limits;
 use crate::scenario::FaultKind;
@@ -26,9 +27,9 @@ impl Injection<'_> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
+            let Some(before) = node.status_patiently().await else { continue };
             // A ledger may have no file with orders before its first snapshot.
-            if self.fault.kind == FaultKind::FlipLedgerFollower && node.status().await.is_some_and(|it| it.snapshot_index == 0)
-            {
+            if self.fault.kind == FaultKind::FlipLedgerFollower && before.snapshot_index == 0 {
                 let _fault_may_miss = node.trigger_snapshot().await;
             }
             if !kill(node).await? {
@@ -43,20 +44,28 @@ impl Injection<'_> {
             let file = damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
             damage.turn_over_in(&file)?;
             self.record_stage(FaultStage::Injected, *target)?;
-            let ended = self.start_and_read_all(node).await?;
-            if ended.is_some_and(|exit| exit.code == Some(STORAGE_CORRUPT)) {
-                self.record_stage(FaultStage::Effective, *target)?;
-                took_effect = true;
-                sleep(self.fault.lasts()).await;
-            } else if let Some(exit) = ended {
-                let (fault, node) = (self.fault.number, target.node);
-                problems
-                    .push(format!("fault {fault}: node {node} exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}"));
+            match self.start_and_read_all(node, &RepairSample::of(&before).listed).await? {
+                Reaction::None => damage.turn_over_in(&file)?,
+                // The node has cut the file or set it aside, so nothing is left to restore.
+                Reaction::Repair => {
+                    self.record_stage(FaultStage::Effective, *target)?;
+                    took_effect = true;
+                }
+                Reaction::Exit(exit) => {
+                    if exit.code == Some(STORAGE_CORRUPT) {
+                        self.record_stage(FaultStage::Effective, *target)?;
+                        took_effect = true;
+                        sleep(self.fault.lasts()).await;
+                    } else {
+                        let (fault, node) = (self.fault.number, target.node);
+                        let wrong = format!("exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}");
+                        problems.push(format!("fault {fault}: node {node} {wrong}"));
+                    }
+                    damage.turn_over_in(&file)?;
+                    node.start().await?;
+                }
             }
-            damage.turn_over_in(&file)?;
-            if ended.is_some() {
-                node.start().await?;
-            }
+            node.will_go_on();
             self.wait_healed(*target).await?;
         }
         Ok(took_effect)
@@ -86,17 +95,34 @@ impl Injection<'_> {
         Ok((ledger.join(current.trim()), false))
     }
 
-    /// Starts the node and makes it read all its data. Returns its exit, if it exited.
-    async fn start_and_read_all(&self, node: &Node) -> anyhow::Result<Option<Exit>> {
+    /// Starts the node and makes it read all its data. `known` holds its earlier repairs.
+    async fn start_and_read_all(&self, node: &Node, known: &[ListedRepair]) -> anyhow::Result<Reaction> {
         node.start().await?;
         node.will_end();
         if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
             collect::read_all_data(node, self.recorder, self.log).await?;
         }
-        let ended = node.wait_down(limits::CORRUPTION_EXIT_TIMEOUT).await;
-        if ended.is_none() {
-            node.will_go_on();
+        let read = Instant::now();
+        // A node closes its ports for a repair, so only a response shows that it goes on as before.
+        while read.elapsed() < limits::REPAIRED_WITHIN {
+            if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
+                return Ok(Reaction::Exit(exit));
+            }
+            let Some(status) = collect::recorded_status(node, self.recorder).await? else { continue };
+            if RepairSample::of(&status).since(known).any(|repair| !repair.is_torn_write()) {
+                return Ok(Reaction::Repair);
+            }
+            if read.elapsed() >= limits::CORRUPTION_EXIT_TIMEOUT {
+                break;
+            }
         }
-        Ok(ended)
+        Ok(Reaction::None)
     }
+}
+
+/// What a node does about corrupt files.
+enum Reaction {
+    None,
+    Repair,
+    Exit(Exit),
 }

@@ -38,11 +38,13 @@ pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Targete
     }
 }
 
-/// The voters that are not draining and are in contact with a leader, or as leader with a majority.
+/// The voters that are neither draining nor in repair, and are in contact with a leader, or as
+/// leader with a majority.
 fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     let takes_part = |status: &GetStatusResponse| {
         let role = wire::node_role(status.role);
-        matches!(role, NodeRole::Leader | NodeRole::Follower) && status.hears_leader && !status.draining
+        let is_available = status.hears_leader && !status.draining && status.repair.is_none();
+        matches!(role, NodeRole::Leader | NodeRole::Follower) && is_available
     };
     statuses.iter().filter(|(_, status)| takes_part(status)).map(|(node, _)| *node).collect()
 }
@@ -61,7 +63,7 @@ mod tests {
     use super::*;
     use crate::faults::plan::PlannedFault;
     use crate::faults::target::Target;
-    use crate::proto::admin::NodeRole as WireRole;
+    use crate::proto::admin::{NodeRole as WireRole, RepairStatus};
     use crate::scenario::FaultKind;
     use crate::scenario::Parameters;
 
@@ -70,7 +72,8 @@ mod tests {
     }
 
     #[test]
-    fn leaderless_or_draining_node_is_not_healthy() {
+    fn leaderless_draining_or_repairing_node_is_not_healthy() {
+        let (_, follower) = status(7, WireRole::Follower, true, false);
         let statuses = [
             status(1, WireRole::Leader, true, false),
             status(2, WireRole::Follower, true, false),
@@ -78,6 +81,7 @@ mod tests {
             status(4, WireRole::Follower, true, true),
             status(5, WireRole::Learner, true, false),
             status(6, WireRole::Candidate, false, false),
+            (7, GetStatusResponse { repair: Some(RepairStatus::default()), ..follower }),
         ];
         assert_eq!(healthy_nodes(&statuses), BTreeSet::from([1, 2]));
     }
@@ -114,6 +118,7 @@ mod tests {
         assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is already unhealthy");
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
+        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::LoseTailInOutage, &[1, 2, 3])]), 0);
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 3, "a slow node is available");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[])]), 3, "it found no target");
     }

@@ -16,6 +16,7 @@ mod corruption;
 mod crashes;
 mod disks;
 mod lost_disks;
+mod lost_writes;
 mod margin;
 mod operators;
 mod partitions;
@@ -159,10 +160,13 @@ impl Injection<'_> {
             FaultEffect::LowersDisks => self.reduce_free_space(targets, problems).await,
             FaultEffect::Damages => self.corrupt(targets, problems).await,
             FaultEffect::LosesDisks => self.lose_disks(targets, problems).await,
+            FaultEffect::LosesWrites if self.fault.kind.is_in_outage() => self.lose_writes_in_outage(targets).await,
+            FaultEffect::LosesWrites => self.lose_writes(single_target(targets)?).await,
             FaultEffect::Crashes => self.crash(targets, problems).await,
             FaultEffect::InterruptsInstalls => self.interrupt_install(targets).await,
             FaultEffect::EndsHandovers => self.kill_in_handover(single_target(targets)?).await,
             FaultEffect::SlowsDisks => self.slow_disk(single_target(targets)?).await,
+            FaultEffect::TearsLogs if self.fault.kind.tears_page() => self.tear_pages(targets).await,
             FaultEffect::TearsLogs => self.tear_log(single_target(targets)?).await,
             FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
             FaultEffect::Drains => self.drain(single_target(targets)?, problems).await,
@@ -299,6 +303,9 @@ impl Injection<'_> {
         let (fault, node_id) = (self.fault.number, target.node);
         ensure!(answers, NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond")));
         node.wait_ready(node.restart_deadline()).await?;
+        if self.fault.kind.ends() {
+            self.wait_repaired(node).await?;
+        }
         self.record_stage(FaultStage::Healed, target)
     }
 }

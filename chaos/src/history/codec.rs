@@ -117,7 +117,7 @@ coded_struct! {
     ProviderEvent { at_ns, payment, order, amount_idr, step }
     StatusSample {
         at_ns, node, role, term, voted_for, leader, last_log_index, committed_index, applied_index, snapshot_index, purged_index, digest,
-        totals, member, installed_index, uptime_ms
+        totals, member, installed_index, uptime_ms, repair
     }
     RealTotals { at_ns, node, log_index, totals }
     LedgerTotals {
@@ -191,6 +191,7 @@ coded_enum! {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::cluster::repair::{ListedRepair, RepairSample};
 
     fn a_paid_order() -> [Record; 2] {
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "pay-0000000123".into() };
@@ -247,6 +248,10 @@ mod tests {
         };
         let exited = ProcessStep::Exited { code: None, signal: Some(9) };
         let mut records = a_paid_order().to_vec();
+        let listed = vec![ListedRepair { number: 2, started_at_ms: 5, cause: "old_copy".into(), is_finished: false }];
+        let repair =
+            RepairSample { cause: "old_copy".into(), waits_for: vec![3], is_history_lost: true, listed, fork: Some((1, 2, 9)) };
+        records.push(Record::Status(Box::new(StatusSample { repair, ..status.clone() })));
         records.push(Record::Status(Box::new(status)));
         records.push(Record::Process(ProcessEvent { at_ns: u64::MAX, node: 3, step: exited }));
         records.push(Record::MachineSync(MachineSync { at_ns: 7, took_ns: 250_000 }));

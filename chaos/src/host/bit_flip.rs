@@ -22,6 +22,8 @@ use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
+use super::journal_tail::{self, BLOCK_BYTES, HEADER_BYTES};
+
 /// Possible numbers of corrupted bytes, one bit in each. They are small so that the result still
 /// looks like valid data.
 const FLIP_COUNTS: [u64; 3] = [1, 2, 4];
@@ -30,10 +32,6 @@ const TAIL_BYTES: u64 = 64 << 10;
 /// A file with fewer eligible bytes is skipped.
 const ELIGIBLE_BYTES_MIN: u64 = 1 << 10;
 const FLIP_MASK: u8 = 0x01;
-/// Block size of a write-ahead log (RocksDB, `db/log_format.h`). No record crosses a block
-/// boundary, and each starts with a checksum (4 bytes), a length (2) and a type (1).
-const BLOCK_BYTES: usize = 32 << 10;
-const HEADER_BYTES: usize = 7;
 
 /// A set of bit flips in one file, planned or applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,8 +99,7 @@ impl BitFlips {
 /// # Errors
 /// There is no write-ahead log, or it cannot be read or written.
 pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
-    let files = fs::read_dir(database)?.flatten().map(|entry| entry.path());
-    let newest = files.filter(|path| path.extension().is_some_and(|kind| kind == "log")).max().context("no write-ahead log")?;
+    let newest = journal_tail::newest(database)?;
     let (journal, file) = (fs::read(&newest)?, File::options().write(true).open(&newest)?);
     file.write_all_at(&torn_end(&journal, choice), journal.len() as u64)?;
     Ok(file.sync_all()?)

@@ -4,6 +4,7 @@
 pub mod bit_flip;
 pub mod disk;
 mod ioctl;
+pub(crate) mod journal_tail;
 pub mod network;
 pub mod probe;
 pub mod resources;

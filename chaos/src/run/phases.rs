@@ -18,7 +18,7 @@ use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
-use super::settle::{converge, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
+use super::settle::{converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
 use crate::client::{Client, RestShare};
@@ -167,6 +167,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         bounds: scenario.checker_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
         requires_rest: scenario.traffic.uses_rest(),
+        distrusts_restarts: scenario.cluster.distrusts_restarts(),
         provoked: provoked(scenario),
         payments_shed: BTreeMap::new(),
         problems: Vec::new(),
@@ -282,6 +283,19 @@ impl Phases<'_> {
         aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
         load.finish(scenario.phases.settle.get(), aftermath).await?;
+        self.finish_calls(actors, epoch_ms, aftermath).await.map(|()| None)
+    }
+
+    /// Lets the clients finish, and settles what they leave open.
+    async fn finish_calls(&self, actors: BackgroundActors, epoch_ms: u64, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        let scenario = self.scenario;
+        if let Some(problem) = dead_end(self.cluster).await {
+            // Every wait from here on would time out, and a guard would then hide the violation.
+            aftermath.problems.push(problem);
+            actors.stop(Duration::ZERO).await?;
+            self.market.close().await;
+            return Ok(());
+        }
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
         actors.stop(wait).await?;
         if !self.market.wait_finished(wait).await {
@@ -296,7 +310,7 @@ impl Phases<'_> {
         // call that is absent never took effect.
         wait_out_abandoned_calls(self.market).await;
         aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
-        self.settle(epoch_ms, aftermath).await.map(|()| None)
+        self.settle(epoch_ms, aftermath).await
     }
 
     /// Resolves what the traffic left open, and waits for the replicas.

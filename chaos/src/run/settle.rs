@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::client::Transport;
-use crate::cluster::Cluster;
 use crate::cluster::live::earlier_runs;
+use crate::cluster::{Cluster, Node};
+use crate::history::cluster::repair::RepairSample;
 use crate::history::{Consistency, EarlierRun, HistoryClosed, LiveFacts, Outcome, Purpose, Request, RunFolder};
 use crate::limits;
 use crate::scenario::{Clients, Scenario, Share};
@@ -27,6 +29,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const EXPIRY_SLACK: Duration = Duration::from_secs(5);
 /// Orders with a longer payment window are left unpaid, without waiting for them to expire.
 const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
+
+/// Describes why the cluster accepts no write until an operator recovers it, if a node says so.
+pub(super) async fn dead_end(cluster: &Cluster) -> Option<String> {
+    let statuses = join_all(cluster.nodes().iter().map(Node::status_patiently)).await;
+    let why = statuses.iter().flatten().find_map(|status| RepairSample::of(status).dead_end())?;
+    Some(format!("the cluster has stopped, so unknown outcomes were not looked up: a node reports {why}"))
+}
 
 /// Waits until no node can still be processing an abandoned call. A call that is absent after one
 /// more write then never takes effect.

@@ -29,8 +29,8 @@ pub enum FaultEffect {
     LowersDisks,
     /// Skews clocks, then corrects them.
     WrongsClocks,
-    /// Corrupts files while processes are down, and repairs them after the processes have refused
-    /// them.
+    /// Corrupts files while processes are down. The tool restores them unless the node repairs
+    /// itself.
     Damages,
     /// Wipes disks while processes are down. Each node rejoins as a new member.
     LosesDisks,
@@ -66,6 +66,8 @@ pub enum FaultEffect {
     StopsNotices,
     /// Delays payment notifications.
     SlowsNotices,
+    /// Kills processes, and restarts them without some writes that they had synced.
+    LosesWrites,
 }
 
 /// The mechanism that a fault uses. Faults of one group cannot overlap, because undoing one would
@@ -93,6 +95,7 @@ impl FaultEffect {
             | Self::LowersDisks
             | Self::Damages
             | Self::LosesDisks
+            | Self::LosesWrites
             | Self::Crashes
             | Self::InterruptsInstalls
             | Self::EndsHandovers

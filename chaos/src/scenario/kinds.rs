@@ -154,9 +154,9 @@ kinds! {
     /// Starts a follower on the data directory of a running node. It must find the directory
     /// locked.
     WrongDiskFollower "wrong-disk-follower" StartsWrongly "follower" 3;
-    /// Starts a follower on a backup that lacks entries which it has since acknowledged. It must
-    /// exit.
-    OldDiskFollower "old-disk-follower" StartsWrongly "follower" 3;
+    /// Kills a follower, and reverts its disk to a copy that lacks entries which it has since
+    /// acknowledged.
+    OldDiskFollower "old-disk-follower" LosesWrites "follower" 3;
     /// SIGTERM to a node that runs the previous program, which restarts with the new one.
     UpgradeNode "upgrade-node" ChangesPrograms "" 3;
     /// SIGTERM to a node that runs the new program, which restarts with the previous one.
@@ -170,6 +170,17 @@ kinds! {
     ProviderDown "provider-down" StopsNotices "" 1;
     /// The payment provider delays each notification by `delay`.
     ProviderSlow "provider-slow" SlowsNotices "" 1;
+    /// Kills a follower, and zeroes or truncates the synced end of its log.
+    LoseTailFollower "lose-tail-follower" LosesWrites "follower" 3;
+    /// A follower loses the end of its log, and is restarted with the nodes that never had those
+    /// entries. The nodes that have them stay down until the fault ends.
+    LoseTailInOutage "lose-tail-in-outage" LosesWrites "" 3;
+    /// The same with a reverted disk.
+    OldDiskInOutage "old-disk-in-outage" LosesWrites "" 3;
+    /// Kills a follower, and restarts it on a log whose unsynced last write lacks one page.
+    TearPageFollower "tear-page-follower" TearsLogs "follower" 3;
+    /// The same on all nodes at once, as after a power cut.
+    TearPageAll "tear-page-all" TearsLogs "" 3;
 }
 
 impl FaultKind {
@@ -189,6 +200,7 @@ impl FaultKind {
                 | FaultEffect::FailsDisks
                 | FaultEffect::FillsDisks
                 | FaultEffect::Damages
+                | FaultEffect::LosesWrites
                 | FaultEffect::Crashes
                 | FaultEffect::InterruptsInstalls
                 | FaultEffect::EndsHandovers
@@ -197,6 +209,18 @@ impl FaultKind {
                 | FaultEffect::StartsWrongly
                 | FaultEffect::ChangesPrograms
         )
+    }
+
+    pub(crate) const fn reverts_disk(self) -> bool {
+        matches!(self, Self::OldDiskFollower | Self::OldDiskInOutage)
+    }
+
+    pub(crate) const fn tears_page(self) -> bool {
+        matches!(self, Self::TearPageFollower | Self::TearPageAll)
+    }
+
+    pub(crate) const fn is_in_outage(self) -> bool {
+        matches!(self, Self::LoseTailInOutage | Self::OldDiskInOutage)
     }
 
     /// Whether the targets get SIGTERM, and must exit with 0.

@@ -58,7 +58,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 45] = [
+pub const BUILT_IN: [(&str, &str); 47] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -85,9 +85,11 @@ pub const BUILT_IN: [(&str, &str); 45] = [
     ("lossy-links", include_str!("../../scenarios/lossy-links.toml")),
     ("lost-disk", include_str!("../../scenarios/lost-disk.toml")),
     ("lost-notices", include_str!("../../scenarios/lost-notices.toml")),
+    ("lost-tail", include_str!("../../scenarios/lost-tail.toml")),
     ("maintenance", include_str!("../../scenarios/maintenance.toml")),
     ("majorities-ring", include_str!("../../scenarios/majorities-ring.toml")),
     ("old-data", include_str!("../../scenarios/old-data.toml")),
+    ("old-disk", include_str!("../../scenarios/old-disk.toml")),
     ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),
     ("paid-and-paused", include_str!("../../scenarios/paid-and-paused.toml")),
     ("pause-leader", include_str!("../../scenarios/pause-leader.toml")),
@@ -158,6 +160,10 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    pub(crate) fn distrusts_restarts(&self) -> bool {
+        self.config.get("repair").and_then(|repair| repair.get("distrust_restarts")?.as_bool()).unwrap_or_default()
+    }
+
     /// The start of every account id. With roles, a portal orders only under its own name.
     pub(crate) fn account_prefix(&self) -> String {
         if self.tls { format!("{CALLER_NAME}.account-") } else { "account-".to_owned() }

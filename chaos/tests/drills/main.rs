@@ -15,6 +15,7 @@ mod compose;
 mod external_cluster;
 mod full_screen;
 mod installed;
+mod lost_writes;
 mod networks;
 mod real_drill;
 mod rest;

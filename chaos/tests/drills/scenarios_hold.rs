@@ -282,7 +282,7 @@ fn suite_runs_the_named_scenario() {
     run_safely(&base().phases("1s", "2s", "1s").to_string(), &["suite", "short.toml", "--seeds", "1", "--jobs", "1"]);
 }
 
-fn history(run: &Path) -> impl Iterator<Item = Record> {
+pub fn history(run: &Path) -> impl Iterator<Item = Record> {
     HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 

@@ -187,12 +187,16 @@ enum Change {
     /// The node is alive, but this fault keeps it from the others.
     Isolated(u32),
     Reconnected(u32),
+    /// A node in repair may need every other node, so it counts only while all are available.
+    InRepair,
+    Repaired,
 }
 
 impl Health {
     fn of(evidence: &Evidence) -> Self {
         let mut up: BTreeSet<u16> = BTreeSet::new();
         let mut held: BTreeSet<(u16, u32)> = BTreeSet::new();
+        let mut in_repair: BTreeSet<u16> = BTreeSet::new();
         let mut changes = Vec::new();
         for (at_ns, node, change) in changes_of(evidence) {
             match change {
@@ -200,10 +204,14 @@ impl Health {
                 Change::Down => drop(up.remove(&node)),
                 Change::Isolated(fault) => drop(held.insert((node, fault))),
                 Change::Reconnected(fault) => drop(held.remove(&(node, fault))),
+                Change::InRepair => drop(in_repair.insert(node)),
+                Change::Repaired => drop(in_repair.remove(&node)),
             }
             // A node that two faults affect is available only when both are healed.
             let is_held = |node: u16| held.range((node, 0)..=(node, u32::MAX)).next().is_some();
-            changes.push((at_ns, up.iter().filter(|node| !is_held(**node)).count()));
+            let available = || up.iter().filter(|node| !is_held(**node));
+            let is_complete = available().count() == evidence.facts.nodes.len();
+            changes.push((at_ns, available().filter(|node| is_complete || !in_repair.contains(node)).count()));
         }
         Self { changes, majority: evidence.facts.majority() }
     }
@@ -250,6 +258,16 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
             _ => {}
         }
     }
+    let mut previous: Map<u16, (u64, bool)> = Map::default();
+    for sample in &evidence.statuses {
+        let is_in_repair = sample.repair.is_in_progress();
+        match (previous.insert(sample.node, (sample.at_ns, is_in_repair)).unwrap_or_default(), is_in_repair) {
+            // The repair began at some time since the previous sample.
+            ((before_ns, false), true) => changes.push((before_ns, sample.node, Change::InRepair)),
+            ((_, true), false) => changes.push((sample.at_ns, sample.node, Change::Repaired)),
+            _ => {}
+        }
+    }
     changes.sort_by_key(|(at_ns, ..)| *at_ns);
     changes
 }
@@ -283,7 +301,8 @@ pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, ProcessEvent, RunFacts};
+    use crate::history::cluster::repair::RepairSample;
+    use crate::history::{FaultEvent, ProcessEvent, RunFacts, StatusSample};
 
     fn fault(at_ns: u64, stage: FaultStage, kind: FaultKind, node: u16) -> FaultEvent {
         numbered(1, at_ns, stage, kind, node)
@@ -313,6 +332,21 @@ mod tests {
         let evidence = evidence(hits.collect(), &[ready(200, 1), ready(210, 3), ready(220, 2)]);
         let window = &windows(&evidence)[0];
         assert_eq!((window.fired_ns, window.healthy_ns, window.targets), (103, Some(210), 3));
+    }
+
+    #[test]
+    fn node_in_repair_counts_only_while_every_node_is_up() {
+        let exit = |node| ProcessEvent { at_ns: 90, node, step: ProcessStep::Exited { code: None, signal: Some(9) } };
+        let healthy_ns = |causes: [&str; 2]| {
+            let faults = hit(1, FaultKind::LoseTailInOutage, 2, [100, 290]).to_vec();
+            let mut evidence = evidence(faults, &[exit(1), exit(2), exit(3), ready(110, 2), ready(120, 3), ready(250, 1)]);
+            for (at_ns, cause) in [80, 130, 200].into_iter().zip(["", causes[0], causes[1]]) {
+                let repair = RepairSample { cause: cause.into(), ..RepairSample::default() };
+                evidence.statuses.push(StatusSample { at_ns, node: 2, repair, ..StatusSample::default() });
+            }
+            windows(&evidence)[0].healthy_ns
+        };
+        assert_eq!([["lost_writes"; 2], ["lost_writes", ""], ["", ""]].map(healthy_ns), [Some(250), Some(200), Some(120)]);
     }
 
     #[test]

@@ -1,9 +1,10 @@
-//! V19: a corrupted replica reports the corruption and exits, and no replica rejects intact data.
-//! [`super::lost_disks`] covers replicas that lost their disk.
+//! V19: a damaged replica exits only with the matching code, and no replica rejects intact data.
+//! `repairs` covers replicas that repair themselves, and [`super::lost_disks`] those that lost their
+//! disk.
 //!
-//! A node that finds corruption exits with a dedicated code. Until it reads the corrupted part it
-//! takes part as before, so it must still have its state: a node that votes with a shorter log, or
-//! has forgotten its vote, is voting with corrupted data. Its responses are subject to all other
+//! A node that finds corruption repairs itself, or exits with a dedicated code. Until then it takes
+//! part as before, so it must still have its state: a node that votes with a shorter log, or has
+//! forgotten its vote, is voting with corrupted data. Its responses are subject to all other
 //! checks, so V2, V11 and V13 would report wrong ones.
 //!
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
@@ -13,14 +14,15 @@ use std::ops::RangeInclusive;
 
 use super::raft;
 use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
+use crate::history::cluster::repair::ListedRepair;
+use crate::history::{FaultStage, Phase, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::stats::MS;
 
 /// The node's exit codes (`docs/reference/cli.md`) for data that is corrupted, and for data that
 /// does not belong to the node.
-const CORRUPT: i32 = 21;
-const UNUSABLE: i32 = 22;
+pub(super) const CORRUPT: i32 = 21;
+pub(super) const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.
 const STORAGE_IO: i32 = 20;
 /// The time within which work that was in flight when a write failed has finished.
@@ -34,13 +36,21 @@ const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 #[must_use]
 pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    let (damaged, mistaken) =
-        (fault_periods(evidence, FaultEffect::Damages), fault_periods(evidence, FaultEffect::StartsWrongly));
+    let of_effect = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
+    let corrupted = fault_periods(evidence, |kind| kind.effect() == FaultEffect::Damages || kind.tears_page());
+    let shortened = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites && !kind.reverts_disk());
+    let damaged = [&corrupted[..], &shortened].concat();
+    let mistaken = fault_periods(evidence, |kind| kind.effect() == FaultEffect::StartsWrongly || kind.reverts_disk());
+    let scan_ns = evidence.phase_start(Phase::Scan).unwrap_or(u64::MAX);
     for event in
         evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
     {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
+        // The tool stops every node at the end, even one whose fault was never healed.
+        if code == Some(0) && event.at_ns >= scan_ns {
+            continue;
+        }
         let node = event.node;
         let is_then = |(_, hit, times): &&FaultPeriod| *hit == node && times.contains(&event.at_ns);
         if let Some((number, ..)) = mistaken.iter().find(is_then) {
@@ -55,6 +65,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
         }
         match (damaged.iter().find(is_then), code, signal) {
             (Some(_), Some(CORRUPT), _) => {}
+            // A node may learn only from a peer that its log is too short.
+            (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|period| is_then(&period)) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
                 finding
                     .mark_inconclusive(format!("fault {number}: node {node} was killed before it could report the corruption"));
@@ -73,12 +85,12 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
             (None, ..) => {}
         }
     }
-    damaged.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
-    for failed in fault_periods(evidence, FaultEffect::FailsDisks) {
+    corrupted.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
+    for failed in of_effect(FaultEffect::FailsDisks) {
         exits_with_io_code(evidence, &failed, &mut finding);
         stops_applying(evidence, &failed, &mut finding);
     }
-    for full in fault_periods(evidence, FaultEffect::FillsDisks) {
+    for full in of_effect(FaultEffect::FillsDisks) {
         exits_with_io_code(evidence, &full, &mut finding);
     }
     finding
@@ -92,7 +104,7 @@ pub fn proved_by_exits(evidence: &Evidence) -> Finding {
 }
 
 /// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
-/// node, and removes the backup that it was wrongly started on. Neither is the node's failure.
+/// node, which is not the node's failure.
 fn may_be_teardown(event: &ProcessEvent, damaged: &[FaultPeriod], mistaken: &[FaultPeriod]) -> bool {
     let is_cut_short =
         |(_, node, times): &FaultPeriod| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
@@ -148,7 +160,10 @@ fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, 
     let committed =
         its_own().filter(|sample| sample.at_ns <= written_ns).map(|sample| sample.committed_index).max().unwrap_or(0);
     let mut before = its_own().rfind(|sample| sample.at_ns < *times.start());
-    for sample in its_own().filter(|sample| times.contains(&sample.at_ns) && sample.role.takes_part()) {
+    let known = before.map_or(&[][..], |before| &before.repair.listed);
+    let is_unaware = |sample: &&StatusSample| sample.repair.since(known).all(ListedRepair::is_torn_write);
+    let then = its_own().filter(|sample| times.contains(&sample.at_ns)).take_while(is_unaware);
+    for sample in then.filter(|sample| sample.role.takes_part()) {
         finding.checked += 1;
         let StatusSample { term, voted_for, last_log_index, .. } = *sample;
         let is_another_vote = before.is_some_and(|before| term < before.term || raft::is_second_vote(before, sample));
@@ -169,10 +184,10 @@ fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, 
 
 /// A fault's number, its node, and the period in which the node's files were corrupted or not its
 /// own.
-type FaultPeriod = (u32, u16, RangeInclusive<u64>);
+pub(super) type FaultPeriod = (u32, u16, RangeInclusive<u64>);
 
-fn fault_periods(evidence: &Evidence, effect: FaultEffect) -> Vec<FaultPeriod> {
-    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.effect() == effect);
+pub(super) fn fault_periods(evidence: &Evidence, is_wanted: impl Fn(FaultKind) -> bool) -> Vec<FaultPeriod> {
+    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(&is_wanted);
     let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
     let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
     begun

@@ -2,7 +2,7 @@
 //!
 //! - A term has one leader.
 //! - A node's term, vote and snapshot never go back. Its committed, applied and purged indexes go
-//!   back only across a restart.
+//!   back only across a restart. All may go back after an injected loss or a reported repair.
 //! - purged ≤ snapshot ≤ applied ≤ committed ≤ last.
 //! - Committed entries never change. This is checked where an entry was exported more than once;
 //!   elsewhere the digests of V13 cover it.
@@ -11,6 +11,7 @@ use crate::util::hash::Map;
 use crate::util::stats::MS;
 
 use super::lost_disks::Losses;
+use super::repairs;
 use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
 
@@ -23,6 +24,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     one_leader_per_term(evidence, &mut finding);
     let (starts_and_exits, losses) = (starts_and_exits(&evidence.processes), Losses::of(evidence));
+    let damaged_starts = repairs::starts_after_losses(evidence);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
@@ -35,7 +37,13 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
             let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns)
                 || evidence.facts.live.is_some() && is_of_newer_process(before, sample);
-            state_is_monotonic(before, sample, restarted, &mut finding);
+            let is_between =
+                |(node, at_ns): &(u16, u64)| *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns);
+            // For a repair a node restarts within its process, which the tool does not see.
+            let is_repaired = repairs::reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
+            if !is_repaired && !damaged_starts.iter().any(is_between) {
+                state_is_monotonic(before, sample, restarted, &mut finding);
+            }
         }
     }
     finding.checked += evidence.log.compared;

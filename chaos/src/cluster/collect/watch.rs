@@ -6,6 +6,7 @@ use tokio::sync::{Mutex, watch};
 
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
+use crate::history::cluster::repair::RepairSample;
 use crate::history::{Appended, HistoryClosed, RealTotals, Record, Recorder, StatusSample, Text, wire};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, IndexDigest, ListDigestsRequest};
@@ -108,6 +109,7 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
         member: Appended(status.node_id),
         installed_index: Appended(status.installed_snapshot_index),
         uptime_ms: Appended(status.uptime_ms),
+        repair: RepairSample::of(status),
     }
 }
 

@@ -30,7 +30,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 13;
+pub const CLEAN_RUNS: u64 = 15;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -42,7 +42,11 @@ pub struct PlantedBug {
     pub breaks: &'static [&'static str],
 }
 
-pub const PLANTED_BUGS: [PlantedBug; 18] = [
+/// The invariants that a fork violates.
+const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.id()];
+
+/// The bugs that a drill can find. The simulation and the storage tests find the others.
+pub const PLANTED_BUGS: [PlantedBug; 22] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -150,11 +154,15 @@ pub const PLANTED_BUGS: [PlantedBug; 18] = [
         scenario: "old-data",
         breaks: &[Idempotence.id(), Linearizability.id()],
     },
+    PlantedBug { number: 19, what: "ignores a lost tail of its log", scenario: "lost-tail", breaks: LOSES_WRITES },
+    PlantedBug { number: 20, what: "votes while it waits for its repair", scenario: "lost-tail", breaks: LOSES_WRITES },
+    PlantedBug { number: 24, what: "ends a repair's wait with only a majority", scenario: "lost-tail", breaks: LOSES_WRITES },
+    PlantedBug { number: 27, what: "ignores `repair.distrust_restarts`", scenario: "old-disk", breaks: LOSES_WRITES },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 13] = [
+const CLEAN_SCENARIOS: [&str; 15] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -168,6 +176,8 @@ const CLEAN_SCENARIOS: [&str; 13] = [
     "lose-majority",
     "restore-from-backup",
     "old-data",
+    "lost-tail",
+    "old-disk",
 ];
 
 pub struct Options {
@@ -192,8 +202,8 @@ pub struct Options {
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     ensure!(
         options.only.iter().all(|number| PLANTED_BUGS.iter().any(|bug| bug.number == *number)),
-        "--only contains an unknown bug; the numbers are 1 to {}",
-        PLANTED_BUGS.len()
+        "--only contains a bug that no drill looks for; the numbers are {}",
+        PLANTED_BUGS.map(|bug| bug.number.to_string()).join(", ")
     );
     let mut all_well = true;
     let mut rows = Vec::new();

@@ -14,6 +14,7 @@ mod lost_disks;
 mod notices;
 mod objectives;
 mod recovery;
+mod repairs;
 mod restore;
 
 use stampede_chaos::checks::consistency::linearizability_search;

@@ -1,7 +1,10 @@
 //! History records about the cluster: injected faults, process events and status samples.
 
+pub(crate) mod repair;
+
 use super::observed::LedgerTotals;
 use super::values::Text;
+use repair::RepairSample;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultStage {
@@ -112,6 +115,7 @@ pub struct StatusSample {
     pub installed_index: Appended,
     /// The uptime of the process.
     pub uptime_ms: Appended,
+    pub repair: RepairSample,
 }
 
 impl StatusSample {

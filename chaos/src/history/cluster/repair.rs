@@ -1,0 +1,99 @@
+//! The part of a status sample that reports repairs and forks.
+
+use crate::history::coded::{Coded, Decoded, coded_struct};
+use crate::history::values::Text;
+use crate::proto::admin::{GetStatusResponse, Repair};
+
+/// The default stands for a node that reports nothing, as older programs do.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RepairSample {
+    /// The cause of the repair in progress, or empty.
+    pub cause: Text,
+    /// The members without which that repair cannot go on.
+    pub waits_for: Vec<u64>,
+    pub is_history_lost: bool,
+    /// The repairs of the data directory, oldest first. Those caused by a restart are not listed.
+    pub listed: Vec<ListedRepair>,
+    /// The member that found a fork, the one that contradicted it, and the log index.
+    pub fork: Option<(u64, u64, u64)>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedRepair {
+    /// An old copy of a data directory uses its numbers again, so a number identifies no repair.
+    pub number: u64,
+    pub started_at_ms: i64,
+    pub cause: Text,
+    pub is_finished: bool,
+}
+
+impl RepairSample {
+    pub(crate) fn of(status: &GetStatusResponse) -> Self {
+        let current = status.repair.clone().unwrap_or_default();
+        Self {
+            cause: current.cause.into(),
+            waits_for: current.waits_for,
+            is_history_lost: current.history_lost,
+            listed: status.repairs.iter().map(ListedRepair::of).collect(),
+            fork: status.fork.map(|fork| (fork.node_id, fork.other_node_id, fork.log_index)),
+        }
+    }
+
+    pub(crate) fn is_in_progress(&self) -> bool {
+        !self.cause.is_empty() || self.listed.iter().any(|repair| !repair.is_finished)
+    }
+
+    /// What stops the cluster until an operator recovers it, if anything.
+    pub(crate) fn dead_end(&self) -> Option<String> {
+        match self.fork {
+            Some((one, other, index)) => Some(format!("a fork between members {one} and {other} at index {index}")),
+            None => self.is_history_lost.then(|| "that no voter has the entries that it lost".to_owned()),
+        }
+    }
+
+    /// The listed repairs that `earlier` does not list.
+    pub(crate) fn since<'a>(&'a self, earlier: &'a [ListedRepair]) -> impl Iterator<Item = &'a ListedRepair> {
+        self.listed.iter().filter(|repair| !earlier.iter().any(|known| known.is_same(repair)))
+    }
+}
+
+impl ListedRepair {
+    fn of(repair: &Repair) -> Self {
+        let (number, started_at_ms) = (repair.number, repair.started_at_ms);
+        Self { number, started_at_ms, cause: repair.cause.as_str().into(), is_finished: repair.finished_at_ms != 0 }
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        (self.number, self.started_at_ms, &self.cause) == (other.number, other.started_at_ms, &other.cause)
+    }
+
+    /// Any kill can leave a torn write, which costs nothing that the node had reported.
+    pub(crate) fn is_torn_write(&self) -> bool {
+        self.cause == "torn_write"
+    }
+}
+
+coded_struct! {
+    ListedRepair { number, started_at_ms, cause, is_finished }
+}
+
+/// The last field of its record. The default takes no bytes, so older histories read as that.
+impl Coded for RepairSample {
+    fn put(&self, out: &mut Vec<u8>) {
+        if *self != Self::default() {
+            self.cause.put(out);
+            self.waits_for.put(out);
+            self.is_history_lost.put(out);
+            self.listed.put(out);
+            self.fork.put(out);
+        }
+    }
+
+    fn get(input: &mut &[u8]) -> Decoded<Self> {
+        if input.is_empty() {
+            return Ok(Self::default());
+        }
+        let (cause, waits_for, is_history_lost) = Coded::get(input)?;
+        Ok(Self { cause, waits_for, is_history_lost, listed: Coded::get(input)?, fork: Coded::get(input)? })
+    }
+}

@@ -1,0 +1,66 @@
+//! Short drills in which disks lose writes, and the nodes repair themselves or exit.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use stampede_chaos::history::{ProcessEvent, ProcessStep, Record};
+use stampede_chaos::testing::RepairSample;
+
+use crate::scenarios_hold::{base, history, run_scenario};
+use crate::support::scenario::ScenarioBuilder;
+use crate::support::shared;
+
+/// Without snapshots, a purge cannot move the entries to lose out of the log's tail.
+fn with_fault(kind: &str, lasts: &str) -> ScenarioBuilder {
+    base()
+        .with("cluster.config.raft.snapshot_after_entries = 100000")
+        .phases("1s", "8s", "3s")
+        .required_fault(kind, "100ms", lasts)
+}
+
+/// The nodes with such a sample.
+fn nodes_with(run: &Path, is_wanted: impl Fn(&RepairSample) -> bool) -> BTreeSet<u16> {
+    let node =
+        |record| if let Record::Status(sample) = record { is_wanted(&sample.repair).then_some(sample.node) } else { None };
+    history(run).filter_map(node).collect()
+}
+
+fn has_finished(cause: &str) -> impl Fn(&RepairSample) -> bool {
+    move |sample| sample.listed.iter().any(|repair| repair.cause == cause && repair.is_finished)
+}
+
+#[test]
+fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
+    let _machine = shared();
+    let (_folder, run) = run_scenario(&with_fault("lose-tail-in-outage", "3s"));
+    let repaired = nodes_with(&run, has_finished("lost_writes"));
+    assert_eq!(repaired.len(), 1);
+    assert!(nodes_with(&run, |sample| sample.waits_for.len() == 1).is_superset(&repaired));
+}
+
+#[test]
+fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
+    let _machine = shared();
+    let (_folder, run) =
+        run_scenario(&with_fault("old-disk-in-outage", "3s").with("cluster.config.repair.distrust_restarts = true"));
+    assert!(nodes_with(&run, |sample| sample.waits_for.len() == 1).len() >= 2, "neither knows which of them has lost data");
+}
+
+#[test]
+fn cluster_comes_back_after_a_torn_write_on_every_node() {
+    let _machine = shared();
+    let (_folder, run) = run_scenario(&with_fault("tear-page-all", "200ms"));
+    assert_eq!(nodes_with(&run, has_finished("torn_write")), [1, 2, 3].into());
+}
+
+#[test]
+fn node_exits_on_a_lost_tail_without_automatic_repair() {
+    let _machine = shared();
+    let (_folder, run) =
+        run_scenario(&with_fault("lose-tail-follower", "200ms").with("cluster.config.repair.automatic = false"));
+    let is_refusal = |record: &Record| {
+        matches!(record, Record::Process(ProcessEvent { step: ProcessStep::Exited { code: Some(21), .. }, .. }))
+    };
+    assert_eq!(history(&run).filter(is_refusal).count(), 1);
+    assert_eq!(nodes_with(&run, |sample| !sample.listed.is_empty()), [].into());
+}
