@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use crate::consensus::repair::report::RepairReport;
 use crate::consensus::{Consistency, MemberStatus, NodeStatus, Role};
 use crate::domain::LedgerView;
 use crate::domain::{DrillId, Totals};
@@ -36,7 +37,11 @@ pub(crate) async fn status(
     };
     let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
+    let RepairReport { current, history, fork } = handler.node().repair_report();
     admin::GetStatusResponse {
+        repair: current.as_ref().map(wire::repairs::status),
+        repairs: history.iter().map(wire::repairs::repair).collect(),
+        fork: fork.as_ref().map(wire::repairs::fork),
         cluster_id: identity.cluster_id.clone(),
         cluster_name: identity.cluster_name.clone(),
         node_id: status.node_id,
