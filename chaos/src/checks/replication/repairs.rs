@@ -98,7 +98,7 @@ fn loss_is_reported(
 ) {
     let then = || evidence.statuses.iter().filter(|sample| times.contains(&sample.at_ns));
     let its_own = || then().filter(|sample| sample.node == *node);
-    let term = events_of(evidence, *fault).map(|event| event.term).max().unwrap_or_default();
+    let term = events_of(evidence, *fault).find(|event| event.stage == FaultStage::Injected).map_or(0, |event| event.term);
     let has_same_leader = !kind.is_in_outage() && then().all(|sample| sample.term <= term);
     if kind.reverts_disk() && !evidence.facts.distrusts_restarts && !has_same_leader {
         return;
