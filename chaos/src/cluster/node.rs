@@ -406,6 +406,13 @@ impl Node {
         Ok(String::from_utf8_lossy(&words).into_owned())
     }
 
+    /// How often the node's processes have logged this event.
+    pub(crate) fn times_logged(&self, event: &str) -> anyhow::Result<usize> {
+        let path = self.local()?.stderr_path();
+        let log = std::fs::read(&path).with_context(|| format!("reading {}", path.display()))?;
+        Ok(String::from_utf8_lossy(&log).matches(event).count())
+    }
+
     /// Waits for the process to exit. Returns `None` if it does not within `deadline`.
     pub async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
         self.state.wait_down(deadline).await

@@ -21,6 +21,9 @@ use crate::history::{FaultStage, NodeRole};
 use crate::host::journal_tail::{JournalEnd, tear_page};
 use crate::limits;
 
+/// An event of `cluster-config/monitoring/log.md`.
+const REPAIR_STARTED: &str = "repair_started";
+
 /// The state to which a node is set back.
 enum Earlier {
     Log(JournalEnd),
@@ -33,6 +36,15 @@ struct Damaged {
     intact: DataCopy,
     /// It has rejoined once it has applied this entry.
     lost_index: u64,
+    /// The repairs that it had logged before.
+    repairs_logged: usize,
+}
+
+impl Damaged {
+    /// Must be called before the damage.
+    async fn prepare(node: &Node, target: Target, lost_index: u64) -> anyhow::Result<Self> {
+        Ok(Self { target, intact: DataCopy::of(node).await?, lost_index, repairs_logged: node.times_logged(REPAIR_STARTED)? })
+    }
 }
 
 impl Injection<'_> {
@@ -84,7 +96,7 @@ impl Injection<'_> {
         for target in targets {
             self.record_stage(FaultStage::Injected, *target)?;
             let node = self.cluster.node(target.node);
-            torn.push(Damaged { target: *target, intact: DataCopy::of(node).await?, lost_index: 0 });
+            torn.push(Damaged::prepare(node, *target, 0).await?);
             tear_page(&log_of(node)?, self.fault.choice.wrapping_add(target.node.into()))?;
             self.record_stage(FaultStage::Effective, *target)?;
         }
@@ -129,13 +141,13 @@ impl Injection<'_> {
             return Ok(None);
         }
         self.record_stage(FaultStage::Injected, target)?;
-        let intact = DataCopy::of(node).await?;
+        let damaged = Damaged::prepare(node, target, lost_index).await?;
         match earlier {
             Earlier::Log(end) => end.lose_later_writes(self.fault.choice)?,
             Earlier::Disk(copy) => copy.put_back(node).await?,
         }
         self.record_stage(FaultStage::Effective, target)?;
-        Ok(Some(Damaged { target, intact, lost_index }))
+        Ok(Some(damaged))
     }
 
     /// Keeps the outage going, and records whom the damaged node waits for at its end.
@@ -154,11 +166,13 @@ impl Injection<'_> {
         Ok(())
     }
 
-    async fn rejoin(&self, Damaged { target, intact, lost_index }: Damaged) -> anyhow::Result<()> {
+    async fn rejoin(&self, Damaged { target, intact, lost_index, repairs_logged }: Damaged) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         if self.wait_caught_up(node, lost_index).await?.is_some() {
             intact.put_back(node).await?;
             node.start().await?;
+        } else if node.times_logged(REPAIR_STARTED)? > repairs_logged {
+            collect::record_logged_repair(node, self.recorder).await?;
         }
         node.will_go_on();
         self.wait_healed(target).await

@@ -249,8 +249,14 @@ mod tests {
         let exited = ProcessStep::Exited { code: None, signal: Some(9) };
         let mut records = a_paid_order().to_vec();
         let listed = vec![ListedRepair { number: 2, started_at_ms: 5, cause: "old_copy".into(), is_finished: false }];
-        let repair =
-            RepairSample { cause: "old_copy".into(), waits_for: vec![3], is_history_lost: true, listed, fork: Some((1, 2, 9)) };
+        let repair = RepairSample {
+            cause: "old_copy".into(),
+            waits_for: vec![3],
+            is_history_lost: true,
+            listed,
+            fork: Some((1, 2, 9)),
+            is_logged: true,
+        };
         records.push(Record::Status(Box::new(StatusSample { repair, ..status.clone() })));
         records.push(Record::Status(Box::new(status)));
         records.push(Record::Process(ProcessEvent { at_ns: u64::MAX, node: 3, step: exited }));

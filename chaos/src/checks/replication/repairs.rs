@@ -110,7 +110,7 @@ fn loss_is_reported(
     finding.checked += 1;
     let is_listed = sightings.iter().any(|sighting| sighting.node == *node && times.contains(sighting.times.end()));
     // A repair whose only cause is the restart is not listed.
-    if is_listed || kind.reverts_disk() && its_own().any(|sample| sample.repair.is_in_progress()) {
+    if is_listed || kind.reverts_disk() && its_own().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged) {
         return;
     }
     if its_own().next().is_none() || evidence.history_is_cut && *times.end() == u64::MAX {

@@ -24,7 +24,7 @@ use log::ReadError;
 pub use events::EventTail;
 pub use log::{LogFile, LogTail};
 pub use metric::payments_shed;
-pub(crate) use watch::recorded_status;
+pub(crate) use watch::{record_logged_repair, recorded_status};
 pub use watch::{record_status, sample_status, watch_footprints, watch_node};
 
 /// Waits for the stop signal, or for its sender to be dropped.

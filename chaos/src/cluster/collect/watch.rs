@@ -68,6 +68,17 @@ pub(crate) async fn recorded_status(node: &Node, recorder: &Recorder) -> Result<
     in_turn(&node.sampling, node.status(), |status| record_status(node.id(), status, recorder)).await
 }
 
+/// Records a status that notes a repair in the node's log. One whose only cause is a restart is not
+/// listed, and can end between two samples.
+pub(crate) async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
+    let record = |status: &GetStatusResponse| {
+        let mut sample = sample(node.id(), status, recorder.now_ns());
+        sample.repair.is_logged = true;
+        recorder.record(Record::Status(Box::new(sample)))
+    };
+    in_turn(&node.sampling, node.status_patiently(), record).await.map(drop)
+}
+
 /// The checker takes a node's samples to be in the order in which the node made them. The responses
 /// to overlapping calls can arrive in any order, so one call runs at a time.
 async fn in_turn<T>(

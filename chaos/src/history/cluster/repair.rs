@@ -16,6 +16,8 @@ pub struct RepairSample {
     pub listed: Vec<ListedRepair>,
     /// The member that found a fork, the one that contradicted it, and the log index.
     pub fork: Option<(u64, u64, u64)>,
+    /// The tool has found the start of a repair in the node's log, since the fault's damage.
+    pub is_logged: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,6 +38,7 @@ impl RepairSample {
             is_history_lost: current.history_lost,
             listed: status.repairs.iter().map(ListedRepair::of).collect(),
             fork: status.fork.map(|fork| (fork.node_id, fork.other_node_id, fork.log_index)),
+            is_logged: false,
         }
     }
 
@@ -86,6 +89,7 @@ impl Coded for RepairSample {
             self.is_history_lost.put(out);
             self.listed.put(out);
             self.fork.put(out);
+            self.is_logged.put(out);
         }
     }
 
@@ -94,6 +98,7 @@ impl Coded for RepairSample {
             return Ok(Self::default());
         }
         let (cause, waits_for, is_history_lost) = Coded::get(input)?;
-        Ok(Self { cause, waits_for, is_history_lost, listed: Coded::get(input)?, fork: Coded::get(input)? })
+        let (listed, fork, is_logged) = Coded::get(input)?;
+        Ok(Self { cause, waits_for, is_history_lost, listed, fork, is_logged })
     }
 }

@@ -121,11 +121,14 @@ fn old_copy_needs_a_report_only_with_distrust_or_under_the_same_leader() {
         inject(run, "old-disk-follower");
         first_fault(run).for_each(|event| event.term = 2);
     });
-    holds(|run| {
-        let hit = inject(run, "old-disk-follower");
-        run.facts.distrusts_restarts = true;
-        samples(run, hit.node, hit.started_ns).next().unwrap().repair.cause = "restart".into();
-    });
+    for (cause, is_logged) in [("restart", false), ("", true)] {
+        holds(|run| {
+            let hit = inject(run, "old-disk-follower");
+            run.facts.distrusts_restarts = true;
+            samples(run, hit.node, hit.started_ns).next().unwrap().repair =
+                RepairSample { cause: cause.into(), is_logged, ..RepairSample::default() };
+        });
+    }
 }
 
 #[test]
