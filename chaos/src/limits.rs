@@ -203,6 +203,8 @@ pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
 pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
 /// Polling interval of a node that is rejoining. Each status goes into the history.
 pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Time for followers to write what a paused leader has sent. It is below an election timeout.
+pub(crate) const APPENDS_DRAIN_WITHIN: Duration = Duration::from_millis(50);
 /// Span of the writes that a lost tail or an old copy lacks. Many are acknowledged in that time.
 pub const BACKUP_AGE: Duration = Duration::from_millis(500);
 /// Delay that can be added to a link. A cluster cannot work with more than its longest election

@@ -51,7 +51,8 @@ impl Injection<'_> {
     /// Takes effect when the node has lost entries that it had acknowledged.
     pub(super) async fn lose_writes(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        let Some((earlier, lost_index)) = self.outdated_state(node).await? else { return Ok(false) };
+        let earlier = self.current_state(node).await?;
+        let Some(lost_index) = self.wait_for_later_entries(node).await else { return Ok(false) };
         if !kill(node).await? {
             return Ok(false);
         }
@@ -69,9 +70,15 @@ impl Injection<'_> {
     pub(super) async fn lose_writes_in_outage(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let (target, lagging, holders) = outage_roles(targets, self.fault.choice)?;
         let node = self.cluster.node(target.node);
+        // With the leader paused, the followers' logs become equal. So no node that is restarted
+        // knows of the loss, and none is refused a vote merely for its shorter log.
+        let paused = || holders.iter().map(|holder| self.cluster.node(holder.node));
+        try_join_all(paused().map(Node::pause)).await?;
+        sleep(limits::APPENDS_DRAIN_WITHIN).await;
         self.kill_together(&lagging).await?;
-        // The lagging nodes must know nothing beyond this state, or they would expose the loss.
-        let Some((earlier, lost_index)) = self.outdated_state(node).await? else {
+        let earlier = self.current_state(node).await?;
+        try_join_all(paused().map(Node::resume)).await?;
+        let Some(lost_index) = self.wait_for_later_entries(node).await else {
             return self.restart(&lagging).await.map(|()| false);
         };
         self.kill_together(&[&holders[..], &[target]].concat()).await?;
@@ -108,28 +115,29 @@ impl Injection<'_> {
         Ok(true)
     }
 
-    /// Takes the node's state, and lets it acknowledge later entries. Returns that state and the
-    /// first entry that no node had then, or `None` if the log does not advance.
-    async fn outdated_state(&self, node: &Node) -> anyhow::Result<Option<(Earlier, u64)>> {
-        let earlier = if self.fault.kind.reverts_disk() {
-            node.pause().await?;
-            let copy = DataCopy::of(node).await;
-            node.resume().await?;
-            Earlier::Disk(copy?)
-        } else {
-            Earlier::Log(JournalEnd::of(&log_of(node)?)?)
-        };
-        let mut lost_index = 0;
-        for running in self.cluster.nodes().iter().filter(|node| node.is_running()) {
-            let Some(status) = running.status_patiently().await else { return Ok(None) };
-            lost_index = lost_index.max(status.last_log_index + 1);
+    async fn current_state(&self, node: &Node) -> anyhow::Result<Earlier> {
+        if !self.fault.kind.reverts_disk() {
+            return JournalEnd::of(&log_of(node)?).map(Earlier::Log);
         }
-        let has_it = || async { node.status().await.is_some_and(|status| status.applied_index >= lost_index) };
+        node.pause().await?;
+        let copy = DataCopy::of(node).await;
+        node.resume().await?;
+        copy.map(Earlier::Disk)
+    }
+
+    /// Lets the node acknowledge entries that no node has yet. Returns the first, or `None` if the
+    /// log does not advance.
+    async fn wait_for_later_entries(&self, node: &Node) -> Option<u64> {
+        let mut first = 0;
+        for running in self.cluster.nodes().iter().filter(|node| node.is_running()) {
+            first = first.max(running.status_patiently().await?.last_log_index + 1);
+        }
+        let has_it = || async { node.status().await.is_some_and(|status| status.applied_index >= first) };
         if !poll_until(limits::TARGET_WAIT_MAX, has_it).await {
-            return Ok(None);
+            return None;
         }
         sleep(limits::BACKUP_AGE).await;
-        Ok(Some((earlier, lost_index)))
+        Some(first)
     }
 
     /// Damages a node that is down. Returns `None` if the later entries have left its log's tail.
