@@ -139,7 +139,7 @@ invariants! {
     "By the tool's clock, no order expires before its payment window has passed. In the final \
      scans, no order still awaits payment long after its window ended.";
 
-    DiskFaults, "V19", "a damaged node repairs itself or exits; a wiped one joins as a new member",
+    DiskFaults, "V19", "a damaged node repairs itself or exits; a wiped one gets a new id",
     "A node that has lost synced data reports a repair, which finishes under its own id, or exits \
      with the matching code. So does a node that reads corrupted data; until then it keeps its \
      vote and its committed entries. A node with a failed disk, or the wrong id or data directory, \
