@@ -1,6 +1,6 @@
 //! V19: a damaged replica exits only with the matching code, and no replica rejects intact data.
-//! `repairs` covers replicas that repair themselves, and [`super::lost_disks`] those that lost their
-//! disk.
+//! `repairs` covers replicas that repair themselves, and [`super::lost_disks`] those that lost
+//! their disk.
 //!
 //! A node that finds corruption repairs itself, or exits with a dedicated code. Until then it takes
 //! part as before, so it must still have its state: a node that votes with a shorter log, or has
@@ -10,12 +10,11 @@
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
 //! does a node whose disk fails.
 
-use std::ops::RangeInclusive;
-
+use super::periods::{FaultPeriod, fault_periods};
 use super::raft;
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::cluster::repair::ListedRepair;
-use crate::history::{FaultStage, Phase, ProcessEvent, ProcessStep, StatusSample};
+use crate::history::{Phase, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::stats::MS;
 
@@ -182,29 +181,10 @@ fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, 
     }
 }
 
-/// A fault's number, its node, and the period in which the node's files were corrupted or not its
-/// own.
-pub(super) type FaultPeriod = (u32, u16, RangeInclusive<u64>);
-
-pub(super) fn fault_periods(evidence: &Evidence, is_wanted: impl Fn(FaultKind) -> bool) -> Vec<FaultPeriod> {
-    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(&is_wanted);
-    let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
-    let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
-    begun
-        .map(|begun| {
-            let is_its_end = |event: &&crate::history::FaultEvent| {
-                event.stage == FaultStage::Healed && (event.fault, event.node) == (begun.fault, begun.node)
-            };
-            let end_ns = of_damage().find(is_its_end).map_or(u64::MAX, |end| end.at_ns);
-            (begun.fault, begun.node, begun.at_ns..=end_ns)
-        })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, NodeRole};
+    use crate::history::{FaultEvent, FaultStage, NodeRole};
 
     fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
         FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Follower, term: 1 }

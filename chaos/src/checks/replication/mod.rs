@@ -1,7 +1,8 @@
-//! Checks of the replicas: agreement, Raft safety, corruption, repairs and lost disks (V13, V16, V19).
+//! Checks of the replicas: agreement, Raft safety, and damaged or lost disks (V13, V16, V19).
 
 pub mod corruption;
 pub mod lost_disks;
+mod periods;
 pub mod raft;
 pub(crate) mod repairs;
 pub mod replicas;

@@ -11,9 +11,11 @@ use crate::util::hash::Map;
 use crate::util::stats::MS;
 
 use super::lost_disks::Losses;
-use super::repairs;
+use super::periods::fault_periods;
 use crate::checks::{Case, Evidence, Finding, Invariant};
+use crate::history::cluster::repair::ListedRepair;
 use crate::history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
+use crate::scenario::FaultEffect;
 
 fn finding() -> Finding {
     Finding::of(Invariant::RaftSafety)
@@ -24,7 +26,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     one_leader_per_term(evidence, &mut finding);
     let (starts_and_exits, losses) = (starts_and_exits(&evidence.processes), Losses::of(evidence));
-    let damaged_starts = repairs::starts_after_losses(evidence);
+    let damaged_starts = starts_after_losses(evidence);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
@@ -40,7 +42,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
             let is_between =
                 |(node, at_ns): &(u16, u64)| *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns);
             // For a repair a node restarts within its process, which the tool does not see.
-            let is_repaired = repairs::reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
+            let is_repaired = reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
                 state_is_monotonic(before, sample, restarted, &mut finding);
             }
@@ -61,6 +63,21 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
         finding.mark_inconclusive("there was nothing to check: no node was sampled");
     }
     finding
+}
+
+/// Whether a node that restarted between two samples reports that it has lost data. It may have
+/// listed that repair just before the restart.
+fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
+    let was_over = |repair: &ListedRepair| before.repair.listed.iter().any(|it| it.is_same(repair) && it.is_finished);
+    after.repair.listed.iter().any(|repair| !repair.is_torn_write() && !was_over(repair))
+}
+
+/// The nodes and times of the starts on a disk from which a fault had removed writes.
+fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
+    let losses = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites);
+    let starts = evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
+    let starts = starts.map(|event| (event.node, event.at_ns));
+    starts.filter(|(node, at_ns)| losses.iter().any(|(_, hit, times)| hit == node && times.contains(at_ns))).collect()
 }
 
 /// On a live cluster, a supervisor may restart a killed node before the tool has seen it exit.

@@ -5,7 +5,8 @@
 
 use std::ops::RangeInclusive;
 
-use super::corruption::{CORRUPT, FaultPeriod, UNUSABLE, fault_periods};
+use super::corruption::{CORRUPT, UNUSABLE};
+use super::periods::{FaultPeriod, fault_periods};
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::cluster::repair::ListedRepair;
 use crate::history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
@@ -165,19 +166,4 @@ fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
         }
         finding.violated(&[], None, || format!("node {node} never finished its repair"));
     }
-}
-
-/// Whether a node that restarted between two samples reports that it has lost data. It may have
-/// listed that repair just before the restart.
-pub(super) fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
-    let was_over = |repair: &ListedRepair| before.repair.listed.iter().any(|it| it.is_same(repair) && it.is_finished);
-    after.repair.listed.iter().any(|repair| !repair.is_torn_write() && !was_over(repair))
-}
-
-/// The nodes and times of the starts on a disk from which a fault had removed writes.
-pub(super) fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
-    let losses = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites);
-    let starts = evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
-    let starts = starts.map(|event| (event.node, event.at_ns));
-    starts.filter(|(node, at_ns)| losses.iter().any(|(_, hit, times)| hit == node && times.contains(at_ns))).collect()
 }
