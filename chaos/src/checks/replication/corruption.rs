@@ -15,7 +15,7 @@ use super::raft;
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::cluster::repair::ListedRepair;
 use crate::history::{Phase, ProcessEvent, ProcessStep, StatusSample};
-use crate::scenario::{FaultEffect, FaultKind};
+use crate::scenario::FaultEffect;
 use crate::util::stats::MS;
 
 /// The node's exit codes (`docs/reference/cli.md`) for data that is corrupted, and for data that
