@@ -4,7 +4,7 @@
 //! Replicas are compared by content (the entry and the ledger digest at the same index), never by
 //! index alone. `oracle.rs` checks the responses that clients received.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede::consensus::{NodeStatus, Role};
@@ -39,6 +39,8 @@ struct State {
     snapshots: BTreeMap<u64, u64>,
     /// Term and vote by node, likewise across restarts.
     votes: BTreeMap<u64, (u64, Option<u64>)>,
+    /// The nodes whose disks were reverted to a copy.
+    reverted: BTreeSet<u64>,
     applies: u64,
 }
 
@@ -162,12 +164,20 @@ impl Checks {
         state.snapshots.remove(&node_id);
     }
 
-    /// Checks that a node sees no fault that a random run does not inject.
+    pub fn reverted(&self, node_id: u64) {
+        self.forget(node_id);
+        self.lock().reverted.insert(node_id);
+    }
+
+    /// Checks that a node sees no fault that the run does not inject.
     pub fn repairs(&self, node_id: u64, report: &RepairReport) {
         if let Some(fork) = report.fork {
             self.world.violate("Forked", format!("n{node_id}: {fork:?}"));
         }
-        let is_false = |repair: &&Repair| matches!(repair.cause(), RepairCause::OldCopy | RepairCause::Divergence);
+        let is_false = |repair: &&Repair| match repair.cause() {
+            RepairCause::OldCopy => !self.lock().reverted.contains(&node_id),
+            cause => cause == RepairCause::Divergence,
+        };
         if let Some(repair) = report.history.iter().find(is_false).filter(|_| planted::chosen().is_none()) {
             self.world.violate("FalseRepair", format!("n{node_id}: {repair:?}"));
         }

@@ -168,10 +168,7 @@ where
         peers: P,
         clock: Clock,
     ) -> Result<Self, StartError> {
-        let (log, _) = RaftLog::open(log).await?;
-        startup::check_no_gap(&log, &ledger)?;
-        let gate = repair::begin_run::<RT, L, S>(settings.node_id, &log, &ledger, clock()).await?;
-        startup::ensure_snapshot_covers_purged_log(&log, &ledger).await?;
+        let (log, gate) = startup::prepare::<RT, L, S>(settings.node_id, log, &ledger, clock()).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());

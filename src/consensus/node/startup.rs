@@ -1,10 +1,30 @@
 //! Checks that the log and the ledger fit together, before openraft starts on them.
 
+use std::sync::Arc;
+
+use openraft::AsyncRuntime;
+
+use super::repair;
 use crate::consensus::raft::log_store::RaftLog;
+use crate::consensus::repair::gate::Gate;
 use crate::storage::{LedgerMeta, LedgerStore, LogStore, StorageError};
 
+/// Opens the log, and begins a run on it and `ledger`.
+pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
+    node_id: u64,
+    log: L,
+    ledger: &S,
+    now_ms: u64,
+) -> Result<(RaftLog<L>, Arc<Gate>), StorageError> {
+    let (log, _) = RaftLog::open(log).await?;
+    check_no_gap(&log, ledger)?;
+    let gate = repair::begin_run::<RT, L, S>(node_id, &log, ledger, now_ms).await?;
+    ensure_snapshot_covers_purged_log(&log, ledger).await?;
+    Ok((log, gate))
+}
+
 /// Fails if the log was purged past the ledger. openraft would silently skip the gap.
-pub(super) fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
+fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
     let next = applied_end_of(&ledger.meta()).max(snapshot_end(ledger));
     let first = log.first_index();
     if next < first {
@@ -19,7 +39,7 @@ pub(super) fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger
 /// crash causes this when the ledger kept entries that the log lost (applies may run ahead of the
 /// local log sync), or when it falls between switching to an installed snapshot and adopting it.
 /// openraft then restarts the log after the ledger's position, but accepts any snapshot.
-pub(super) async fn ensure_snapshot_covers_purged_log<L: LogStore, S: LedgerStore>(
+async fn ensure_snapshot_covers_purged_log<L: LogStore, S: LedgerStore>(
     log: &RaftLog<L>,
     ledger: &S,
 ) -> Result<(), StorageError> {

@@ -64,6 +64,8 @@ struct State {
     leader_term: u64,
     /// A repair that needs a restart.
     next_repair: Option<(RepairCause, String)>,
+    /// Evidence of an old copy, which arrived while the restart was distrusted anyway.
+    old_copy: Option<String>,
     fork: Option<Fork>,
     waits_for: Vec<u64>,
     is_history_lost: bool,
@@ -98,6 +100,7 @@ impl Gate {
             followers_in_repair: BTreeSet::new(),
             leader_term: 0,
             next_repair: None,
+            old_copy: None,
             fork,
             waits_for: Vec::new(),
             is_history_lost: false,
@@ -203,6 +206,10 @@ impl Gate {
         self.state.lock().next_repair.clone()
     }
 
+    pub(crate) fn old_copy(&self) -> Option<String> {
+        self.state.lock().old_copy.clone()
+    }
+
     pub(crate) fn fork(&self) -> Option<Fork> {
         self.state.lock().fork
     }
@@ -254,7 +261,10 @@ impl Gate {
         for mark in marks {
             if let Some(lacks) = self.lacks(mark) {
                 let detail = format!("{lacks}: its data directory is an older copy, or its disk lost synced writes");
-                return Err(self.demand_repair(RepairCause::OldCopy, detail));
+                if self.phase() == Phase::Trusted {
+                    return Err(self.demand_repair(RepairCause::OldCopy, detail));
+                }
+                self.state.lock().old_copy.get_or_insert(detail);
             }
             self.record_mark(mark);
         }
@@ -269,13 +279,14 @@ impl Gate {
         // Before it installs a snapshot, openraft may truncate entries that this node had
         // acknowledged. The node's own mark remembers them.
         let own = self.mark_of(node_id).unwrap_or_default();
-        if self.phase() != Phase::Trusted {
+        let (is_in_repair, cause) = (self.phase() != Phase::Trusted, self.repair.as_ref().map(Repair::cause));
+        if is_in_repair && cause != Some(RepairCause::Restart) {
             None
         } else if mark.entries > own.entries && !(self.holds)(mark.entries) {
             Some(format!("this node acknowledged the log up to index {} but lacks that entry", mark.entries - 1))
         } else {
-            // A run that began in repair has been caught up with all earlier ones.
-            let is_forgotten = self.repair.is_none() && self.run.has_forgotten(mark.start);
+            // A finished repair covers all earlier runs.
+            let is_forgotten = (is_in_repair || cause.is_none()) && self.run.has_forgotten(mark.start);
             is_forgotten.then(|| "a peer knows of a start of this node that it has no record of".to_owned())
         }
     }

@@ -32,8 +32,8 @@ impl Survey<'_> {
         self.states.iter().filter(move |(node_id, state)| state.is_voter || is_voter(node_id)).filter_map(|(_, it)| it.last)
     }
 
-    /// Returns `None` if the verdict is another node's to give, or nothing needs one. `has_branches`
-    /// says that one of [`Self::logs`] is not in the surveyor's log.
+    /// Returns `None` if the verdict is another node's to give, or nothing needs one.
+    /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
     pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
         let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
         let in_repair = || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
@@ -106,7 +106,8 @@ mod tests {
         assert_eq!(verdict(&[sound, torn, knows(7)], false), Some(Verdict::HistoryLost));
     }
 
-    /// Figure 8 of the Raft paper: the leader of term 4 committed (2, 5) with an entry that is lost.
+    /// Figure 8 of the Raft paper: the leader of term 4 committed (2, 5) with an entry that is
+    /// lost.
     #[test]
     fn branch_that_a_later_leader_may_have_committed_is_not_overwritten() {
         let (best, follower) = (trusted(3, at(3, 5)), NodeState { leader_term: 4, ..waiting(4, at(2, 5)) });

@@ -1,4 +1,4 @@
-//! The process's part in a repair: opening stores that may be damaged, and restarting for a rebuild.
+//! The process's part in a repair: opening damaged stores, and restarting for a rebuild.
 //!
 //! A repair always begins at a start. A node that finds a fault later records it, and the command
 //! line replaces the process with a new one, which closes every file and connection.

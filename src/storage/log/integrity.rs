@@ -103,13 +103,22 @@ impl Integrity {
         self.starts.drain(..self.starts.len().saturating_sub(limits::STARTS_LISTED_MAX));
     }
 
-    /// Ends repair `number`, unless a later one has taken over. The starts that the directory had
-    /// forgotten no longer matter; `known_start` is the latest that a peer knows.
-    pub(crate) fn finish(&mut self, number: u64, known_start: u64, now_ms: u64) {
-        if let Some(repair) = self.repairs.last_mut().filter(|last| last.number == number) {
-            repair.finished_at_ms = Some(now_ms);
-            self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
+    /// Ends `repair`, unless a later one has taken over. A repair that is not listed yet is added.
+    pub(crate) fn finish(&mut self, repair: Repair, now_ms: u64) {
+        let mut number = repair.number;
+        if number == 0 && self.unfinished().is_none() {
+            self.begin(repair);
+            number = self.unfinished().map_or(0, |added| added.number);
         }
+        if let Some(last) = self.repairs.last_mut().filter(|last| last.number == number) {
+            last.finished_at_ms = Some(now_ms);
+        }
+    }
+
+    /// After a repair, the starts that the directory had forgotten no longer matter. `known_start`
+    /// is the latest that a peer knows.
+    pub(crate) fn forget_earlier_starts(&mut self, known_start: u64) {
+        self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
     }
 
     /// Adds a repair. It takes over what is left of an unfinished one.

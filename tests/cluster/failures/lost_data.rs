@@ -61,7 +61,7 @@ fn node_with_a_lost_tail_waits_for_the_only_copy() {
 fn distrusted_restart_waits_for_the_only_copy() {
     let (sales, snapshot) = Sales::on_two_nodes(&["repair.distrust_restarts=true"], snapshot_disk);
     revert_disk(&sales.cluster, sales.victim, &snapshot);
-    sales.assert_waits_and_loses_nothing(&["restart"]);
+    sales.assert_waits_and_loses_nothing(&["old_copy"]);
 }
 
 #[test]

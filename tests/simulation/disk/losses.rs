@@ -129,7 +129,7 @@ impl Cluster {
         self.world.count("disks reverted");
         self.log(node_id).lock().stored = stored;
         self.ledger(node_id).revert(ledger);
-        self.checks.forget(node_id);
+        self.checks.reverted(node_id);
     }
 
     /// Takes the ledger of a stopped node back to a copy, as if its later applies were never flushed.

@@ -310,6 +310,9 @@ fn distrusted_restart_covers_an_old_copy_that_no_peer_can_recognise() {
             assert_no_leader(&cluster).await;
             start(&cluster, &holders).await;
             assert_recovers(&cluster, &workload).await;
+            let listed =
+                cluster.members().into_iter().flat_map(|it| causes(&cluster, it).into_iter().map(move |why| (it, why)));
+            assert_eq!(listed.collect::<Vec<_>>(), [(victim, RepairCause::OldCopy)], "the returning nodes knew better");
         });
     }
 }

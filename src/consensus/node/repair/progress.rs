@@ -11,7 +11,7 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::repair::gate::Phase;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
-use crate::proto::storage::{AppliedMembership, Fork, MemberMark, Repair, RepairCause};
+use crate::proto::storage::{AppliedMembership, Fork, Integrity, MemberMark, Repair, RepairCause};
 use crate::storage::codec::corrupt;
 use crate::storage::{LedgerStore, LogStore, StorageError};
 
@@ -100,14 +100,20 @@ where
     }
 
     async fn finish_repair(&self) -> Result<(), StorageError> {
-        let Some(repair) = &self.inner.gate.repair else { return Ok(()) };
+        let gate = &self.inner.gate;
+        let Some(repair) = &gate.repair else { return Ok(()) };
         self.inner.log.flush().await?;
-        let (number, now_ms) = (repair.number, self.inner.time.local_ms());
-        if repair.cause() != RepairCause::Restart {
-            let known_start = self.inner.gate.mark_of(self.inner.gate.run.node_id).map_or(0, |own| own.start);
-            self.inner.log.store().update_integrity(move |record| record.finish(number, known_start, now_ms)).await?;
-        }
-        self.inner.gate.finish_repair();
+        // A distrusted restart is listed only if it turned out to be on an old copy.
+        let old_copy = gate.old_copy().map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));
+        let repair = old_copy.unwrap_or_else(|| repair.clone());
+        let (listed, now_ms) = ((repair.cause() != RepairCause::Restart).then(|| repair.clone()), self.inner.time.local_ms());
+        let known_start = gate.mark_of(gate.run.node_id).map_or(0, |own| own.start);
+        let finish = move |record: &mut Integrity| {
+            record.forget_earlier_starts(known_start);
+            listed.into_iter().for_each(|repair| record.finish(repair, now_ms));
+        };
+        self.inner.log.store().update_integrity(finish).await?;
+        gate.finish_repair();
         self.allow_elections();
         tracing::info!(event = "repair_finished", cause = repair.cause().name(), "this node has caught up, and votes again");
         Ok(())

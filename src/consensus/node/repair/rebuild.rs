@@ -1,7 +1,7 @@
 //! Rebuilds: a node discards a corrupt or diverged ledger, and its log with it.
 //!
-//! That destroys copies which may be intact, so the node first stops and asks the leader. The leader
-//! commits a blank entry without it, which proves that a quorum has synced all that it ever
+//! That destroys copies which may be intact, so the node first stops and asks the leader. The
+//! leader commits a blank entry without it, which proves that a quorum has synced all that it ever
 //! acknowledged. The leader permits one rebuild at a time.
 
 use std::collections::BTreeMap;

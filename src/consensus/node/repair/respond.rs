@@ -48,8 +48,8 @@ where
         Ok(InspectResponse { state, mark: gate.mark_of(request.node_id), fork: gate.fork(), history, may_discard })
     }
 
-    /// Saves a vote in the floor's term, through Raft, and only then opens the gate. The vote is for
-    /// this node, which does not campaign, so it rules out every other candidate of that term.
+    /// Saves a vote in the floor's term, through Raft, and only then opens the gate. The vote is
+    /// for this node, which does not campaign, so it rules out every other candidate of that term.
     async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
         let position = floor.position.ok_or_else(|| PeerError::Refused("the floor has no position".to_owned()))?;
         if self.inner.log.term() < floor.term {
