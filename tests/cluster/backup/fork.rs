@@ -88,8 +88,9 @@ fn sale(number: u128, stamps: u32) -> Vec<Command> {
 
 fn write_integrity(dir: &str, integrity: &Integrity) {
     let message = integrity.encode_to_vec();
-    let header = [u32::try_from(message.len()).unwrap(), crc32c::crc32c(&message)].map(u32::to_le_bytes).concat();
-    fs::write(Path::new(dir).join("INTEGRITY"), [header, message].concat()).unwrap();
+    let length = u32::try_from(message.len()).unwrap().to_le_bytes();
+    let checksum = crc32c::crc32c(&[&length[..], &message].concat()).to_le_bytes();
+    fs::write(Path::new(dir).join("INTEGRITY"), [&length[..], &checksum, &message].concat()).unwrap();
 }
 
 fn compare_as(cluster: &Cluster, format: &str, dirs: &[&str]) -> Output {
