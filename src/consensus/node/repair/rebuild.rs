@@ -53,10 +53,10 @@ where
         }
         let permit_before = *self.inner.rebuild_permit.lock();
         let others = inspect_all(self).await;
+        let is_starting =
+            |other: &u64| *other != node_id && self.other_members().contains_key(other) && !others.contains_key(other);
         let is_busy = others.values().any(|other| other.state.is_rebuilding)
-            || permit_before.is_some_and(|(other, since)| {
-                other != node_id && !others.contains_key(&other) && since.elapsed() < limits::REBUILD_START_MAX
-            });
+            || permit_before.is_some_and(|(other, since)| is_starting(&other) && since.elapsed() < limits::REBUILD_START_MAX);
         {
             let mut permit = self.inner.rebuild_permit.lock();
             if (is_busy || *permit != permit_before) && !DiskBug::RepairTogether.is_active() {
