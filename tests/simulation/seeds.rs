@@ -90,7 +90,7 @@ fn tally(reports: &[Report]) -> String {
 /// `a_leader_whose_disk_stalls_steps_down`, and those from 19 on by the tests in `disk/`.
 fn found_by(bug: u8) -> Option<&'static [&'static str]> {
     Some(match bug {
-        1 => &["AcknowledgedLost", "AnswerChanged", "DuplicateSerial"],
+        1 => &["OutOfOrder", "AcknowledgedLost", "AnswerChanged", "DuplicateSerial"],
         2 => &["ReplicasDiffer", "LedgerInvariant", "DuplicateSerial"],
         3 => &["ReplicasDiffer", "LedgerInvariant", "AcknowledgedLost"],
         4 => &["AnswerChanged", "AcknowledgedLost"],
