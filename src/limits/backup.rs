@@ -38,3 +38,31 @@ pub const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
 /// Size of a manifest. It lists a hundred thousand files, which is terabytes of ledger.
 pub const BACKUP_MANIFEST_BYTES_MAX: u64 = 16 * 1024 * 1024;
+/// Default time between two checks of the target. Each lists all of it.
+pub(crate) const BACKUP_CHECK_INTERVAL_DEFAULT: Duration = Duration::from_secs(3 * 60);
+/// Time until the next check while the target has a problem, so that a remedy shows soon.
+pub(crate) const BACKUP_RECHECK_DELAY: Duration = Duration::from_secs(10);
+/// Bytes of files, and of segments, after which a round of the target's scrub ends. At the default
+/// interval this is 30 GiB a day.
+pub(crate) const BACKUP_SCRUB_BYTES: u64 = 64 * 1024 * 1024;
+/// Files, and segments, in one round of that scrub. The archive grows by 18 in the default interval.
+pub(crate) const BACKUP_SCRUB_OBJECTS_MAX: usize = 256;
+/// Segments that are archived again between two checks, so that a long gap does not hold them up.
+pub(crate) const ARCHIVE_REPAIR_SEGMENTS_MAX: usize = 64;
+/// Shortest delay before the leader takes a backup that another node should have started.
+pub(crate) const BACKUP_TAKEOVER_DELAY_MIN: Duration = Duration::from_secs(5);
+/// Longest such delay. It outlasts a restart, because a takeover sends every file again.
+pub(crate) const BACKUP_TAKEOVER_DELAY_MAX: Duration = Duration::from_secs(30 * 60);
+/// Time beyond two archive intervals for which a follower's folder may show no progress.
+pub(crate) const BACKUP_FOLDER_LAG_MAX: Duration = Duration::from_secs(5);
+/// Segments that are read, and log indexes that a node is asked for, to compare histories. Their
+/// hashes fit into one header.
+pub(crate) const BACKUP_HISTORY_POINTS_MAX: usize = 32;
+/// Recipients of a backup. Each adds up to 2 KiB to every object.
+pub(crate) const BACKUP_RECIPIENTS_MAX: usize = 16;
+/// Size of an identity file: thousands of keys.
+pub(crate) const BACKUP_IDENTITY_BYTES_MAX: u64 = 1024 * 1024;
+/// Smallest transfer whose progress is shown. A smaller one takes a second at the default rate.
+pub(crate) const BACKUP_PROGRESS_BYTES_MIN: u64 = 32 * 1024 * 1024;
+/// Shortest replay whose progress is shown.
+pub(crate) const BACKUP_PROGRESS_ENTRIES_MIN: u64 = 10_000;

@@ -1,5 +1,7 @@
 //! `backup create`: reads a pinned state from a node's admin port, and writes it to a target.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -12,14 +14,18 @@ use super::{Steps, TargetArg};
 use crate::cli::connection::Call;
 use crate::cli::{Global, output};
 use crate::limits::{BACKUP_IDLE_TIMEOUT, BACKUP_RATE_DEFAULT};
-use crate::operations::backup::create::{Options, create};
-use crate::operations::backup::target::Target;
+use crate::operations::backup::create::{Options, Plan, create_with};
+use crate::operations::backup::encryption::Recipients;
+use crate::operations::backup::history::Known;
+use crate::operations::backup::volume::Volume;
 use crate::operations::config::Size;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::backup_service_client::BackupServiceClient as Client;
 use crate::proto::admin::read_backup_request::Request;
 use crate::proto::admin::read_backup_response::Response;
 use crate::proto::admin::{OpenBackup, ReadBackupRequest, ReadBackupResponse};
+use crate::storage::codec::decode_meta;
+use crate::transport::admin::backup::{ask_for_hashes, hashes_in};
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateArgs {
@@ -34,6 +40,9 @@ pub(crate) struct CreateArgs {
     /// Back up what the node has applied, without asking a leader; recent writes may be missing
     #[arg(long)]
     stale: bool,
+    /// Encrypt the backup to this public key, from `backup keygen`; may be repeated
+    #[arg(long, value_name = "KEY", value_delimiter = ',')]
+    recipient: Vec<String>,
 }
 
 fn parse_size(text: &str) -> Result<Size, &'static str> {
@@ -41,19 +50,31 @@ fn parse_size(text: &str) -> Result<Size, &'static str> {
 }
 
 pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failure> {
-    let target = Target::open_or_create(&args.at.target)?;
-    let (requests, mut responses) = global
+    let recipients = Recipients::parse(&args.recipient)
+        .map_err(|problem| Failure::new(Code::Usage, problem, "pass --recipient what `stampede backup keygen` printed"))?;
+    let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
+    // Read before the call, so that a current node has all of it.
+    let known = Known::of_owner(&target).await?;
+    let (requests, hashes, mut responses) = global
         .admins()
         .call(&Call::read("starting the backup"), async |to| {
             let (requests, queue) = mpsc::unbounded_channel();
             let open = ReadBackupRequest { request: Some(Request::Open(OpenBackup { stale: args.stale })) };
             requests.send(open).expect("the receiver is still here");
-            let started = Client::new(to.channel()).read_backup(to.request(UnboundedReceiverStream::new(queue))).await?;
-            Ok(started.map(|responses| (requests, responses)))
+            let mut request = to.request(UnboundedReceiverStream::new(queue));
+            ask_for_hashes(request.metadata_mut(), known.points.iter().map(|point| point.log_index));
+            let started = Client::new(to.channel()).read_backup(request).await?;
+            let hashes = hashes_in(started.metadata());
+            Ok(started.map(|responses| (requests, hashes, responses)))
         })
         .await?;
     // No timeout: the node first hashes its ledger. Keep-alives detect a node that is gone.
     let Response::Header(header) = next(&mut responses).await? else { return Err(interrupted("the node sent no header")) };
+    if header.cluster_id == known.cluster_id {
+        known.check_hashes(&target, &hashes)?;
+        let applied = decode_meta(&header.ledger_meta).ok().and_then(|meta| meta.applied).filter(|_| !args.stale);
+        applied.map_or(Ok(()), |applied| known.check_end(&target, applied.index))?;
+    }
     let read = async |range| {
         // If the call has ended, the response below says why.
         let _ = requests.send(ReadBackupRequest { request: Some(Request::Read(range)) });
@@ -65,7 +86,8 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
         }
     };
     let options = Options { bytes_per_second: args.max_rate.bytes(), is_full: args.full };
-    let created = create(&target, header, read, options, &Steps::default()).await?;
+    let plan = Plan { options, recipients: &recipients, known: &known, damaged: &BTreeSet::new() };
+    let created = create_with(&target, header, read, &plan, &Steps::default()).await?;
     let mut record = describe(&created.backup);
     record.extend([("files_sent", json!(created.files_sent)), ("sent_bytes", json!(created.bytes_sent))]);
     output::print_record(global.output, record);

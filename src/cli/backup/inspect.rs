@@ -1,23 +1,36 @@
-//! `backup list` and `backup verify`, which only read a target.
+//! `backup list` and `backup verify`, which check a target without a node.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::{Steps, TargetArg, WorkDirArg};
+use super::{IdentityArg, Steps, TargetArg, WorkDirArg};
 use crate::cli::Global;
-use crate::cli::output::{self, Record};
+use crate::cli::output::{self, Record, note};
 use crate::operations::backup::catalog::{self, StoredFiles};
+use crate::operations::backup::history::{self, Known};
 use crate::operations::backup::manifest::Backup;
 use crate::operations::backup::target::Target;
-use crate::operations::backup::{archive, verify};
-use crate::operations::exit::{Code, Failure};
+use crate::operations::backup::verify::{Fetched, Verified};
+use crate::operations::backup::{archive, verified};
+use crate::operations::exit::{Code, Failure, counted};
 use crate::operations::serial_key;
 use crate::storage::offline::Replayed;
 
-const COLUMNS: [&str; 8] =
-    ["id", "cluster_name", "taken_at_ms", "log_index", "archived_through", "size_bytes", "state", "problem"];
+const COLUMNS: [&str; 11] = [
+    "id",
+    "cluster_name",
+    "taken_at_ms",
+    "log_index",
+    "archived_through",
+    "archive_gap",
+    "size_bytes",
+    "encrypted",
+    "verified",
+    "state",
+    "problem",
+];
 
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
@@ -31,9 +44,14 @@ pub(crate) struct VerifyArgs {
     /// Require that these files hold all serial keys of the backup and its archive; may be repeated
     #[arg(long, value_name = "FILE")]
     key_file: Vec<PathBuf>,
-    /// Verify the backup alone, without the archived audit records that follow it
+    /// Verify the backup alone, without the archive and the other backups
     #[arg(long)]
     no_archive: bool,
+    /// Replay from the first log entry, not from a backup that was verified before
+    #[arg(long)]
+    full_replay: bool,
+    #[command(flatten)]
+    identity: IdentityArg,
     #[command(flatten)]
     work: WorkDirArg,
 }
@@ -53,39 +71,66 @@ pub(super) fn describe(backup: &Backup) -> Record {
         ("later_key_checks", json!(manifest.later_key_checks)),
         ("files", json!(manifest.files.len())),
         ("size_bytes", json!(manifest.size_bytes())),
+        ("encrypted", json!(backup.key_set().is_some())),
     ]
 }
 
 pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failure> {
-    let target = Target::open(&args.target)?;
+    let target = Target::open(&args.target)?.with_timeout(global.timeout);
     let entries = catalog::entries(&target, &catalog::owner(&target).await?).await?;
     let (stored, segments) = (StoredFiles::list(&target).await?, archive::segments(&target).await?);
+    let verified = verified::ids(&target).await?;
+    let end = segments.iter().map(|segment| segment.last_index).max().unwrap_or(0);
+    let gaps_after = |backup: &Backup| archive::gaps(&segments, backup.manifest.state.log_index, end);
+    let gaps = entries.iter().find_map(|(_, backup)| backup.as_ref().ok()).map(gaps_after).unwrap_or_default();
     let row = |(id, backup): catalog::Entry| -> Record {
         let manifest = backup.as_ref().ok().map(|backup| &backup.manifest);
         let problem = backup.as_ref().map_or_else(|failure| Some(failure.clone()), |backup| stored.check(backup).err());
-        let values: [Value; 8] = [
+        let gap = backup.as_ref().ok().and_then(|backup| gaps_after(backup).into_iter().next());
+        let values: [Value; 11] = [
             json!(id),
             json!(manifest.map(|manifest| &manifest.cluster_name)),
             json!(manifest.map(|manifest| manifest.taken_at_ms)),
             json!(manifest.map(|manifest| manifest.state.log_index)),
             json!(manifest.map(|manifest| archive::reach(&segments, manifest.state.log_index))),
+            json!(gap.map(|gap| format!("{}-{}", gap.start(), gap.end()))),
             json!(manifest.map(|manifest| manifest.size_bytes())),
+            json!(backup.as_ref().ok().map(|backup| backup.key_set().is_some())),
+            json!(verified.contains(&id)),
             json!(if problem.is_none() { "complete" } else { "unusable" }),
             json!(problem.map(|failure| failure.message)),
         ];
         COLUMNS.into_iter().zip(values).collect()
     };
     output::print_records(global.output, &COLUMNS, entries.into_iter().map(row).collect());
+    if let Some((first, more)) = gaps.split_first() {
+        let more = if more.is_empty() { String::new() } else { format!(", and has {}", counted(more.len(), "later gap")) };
+        note!(
+            "warning: the audit archive lacks records {} to {}{more}; a running leader writes them again",
+            first.start(),
+            first.end()
+        );
+    }
     Ok(())
 }
 
 pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Failure> {
-    let target = Target::open(&args.at.target)?;
+    let target = Target::open(&args.at.target)?.with_identities(args.identity.read()?);
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     check_cluster(&backup, args.cluster_id.as_deref())?;
     check_keys(&args.key_file, &backup, backup.manifest.key_checks())?;
-    let steps = Steps::default();
-    let (mut verifier, mut replayed) = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
+    let (steps, work_dir) = (Steps::default(), args.work.path());
+    let copy = Fetched::new(&target, &backup, &work_dir, &steps).await?;
+    if !args.no_archive {
+        let known = Known::read(&target, &backup.manifest.cluster_id).await?;
+        let checked =
+            history::check_target(&target, &known).await.and_then(|()| known.check_trail(&target, &copy.ledger, &backup));
+        checked.map_err(|failure| match failure.code {
+            Code::RefusedForSafety => Failure { code: Code::VerificationFailed, ..failure },
+            _ => failure,
+        })?;
+    }
+    let Verified { mut verifier, mut replayed, started_from } = copy.verify(args.full_replay, true).await?;
     if !args.no_archive {
         replayed = archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
     }
@@ -98,6 +143,7 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     record.extend([
         ("verified_through", json!(meta.applied.map(|applied| applied.index))),
         ("verified_audit_head", json!(meta.audit_head.to_string())),
+        ("started_from", json!(started_from)),
         ("orders", json!(unpaid + totals.orders_issued + totals.orders_voided)),
     ]);
     output::print_record(global.output, record);

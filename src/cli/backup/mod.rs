@@ -1,4 +1,4 @@
-//! `backup create|list|verify|prune|restore`, and `recover`, which restores from data directories.
+//! The `backup` commands, and `recover`, which restores from data directories.
 
 mod compare;
 mod create;
@@ -21,8 +21,10 @@ use crate::cli::output::progress::Progress;
 use crate::cli::values;
 use crate::input;
 use crate::input::typed;
+use crate::limits::{BACKUP_PROGRESS_BYTES_MIN, BACKUP_PROGRESS_ENTRIES_MIN};
+use crate::operations::backup::encryption::{self, Identities};
 use crate::operations::backup::location::Location;
-use crate::operations::backup::prune::{self, Retention};
+use crate::operations::backup::prune::{self, Mode, Retention};
 use crate::operations::backup::target::Target;
 use crate::operations::backup::{Amount, Observer};
 use crate::operations::exit::Failure;
@@ -41,11 +43,14 @@ pub(super) enum BackupCommand {
     ))]
     Create(create::CreateArgs),
     /// List the backups in a target, oldest first
+    ///
+    /// Reads no ledger file, and needs no identity. --timeout limits each wait for the target.
     List(TargetArg),
     /// Fetch a backup, check its hashes, and replay its history and the archived records after it
     ///
-    /// Needs no running node, and changes nothing in the target. Exits with 12 if anything is
-    /// missing, truncated, altered or from another cluster.
+    /// Needs no running node, and exits with 12 if anything is missing, truncated, altered, or from
+    /// another cluster or history. A backup that passes is marked in the target, if that is writable,
+    /// and later replays and restores start from it.
     Verify(inspect::VerifyArgs),
     /// Remove old backups, and the files and archived records that no remaining backup needs
     ///
@@ -60,6 +65,34 @@ pub(super) enum BackupCommand {
     /// sealed unless it has a --floor. If the command is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
+    /// Create a key pair for encrypted backups: write the private key, and print the public key
+    ///
+    /// The public key goes into backup.recipients or --recipient, and the file into --identity. Keep
+    /// copies of the file away from the nodes and the target: nothing can be restored without it.
+    #[command(after_help = examples!("stampede backup keygen backup-identity.txt"))]
+    Keygen(KeygenArgs),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct KeygenArgs {
+    /// New file for the private key, in the format of `age-keygen`
+    file: PathBuf,
+    /// Make a key that resists quantum computers; its public key has about 2,000 characters
+    #[arg(long)]
+    post_quantum: bool,
+}
+
+#[derive(Debug, Args)]
+struct IdentityArg {
+    /// File with a private key for an encrypted target; may be repeated
+    #[arg(long, value_name = "FILE")]
+    identity: Vec<PathBuf>,
+}
+
+impl IdentityArg {
+    fn read(&self) -> Result<Identities, Failure> {
+        Identities::read(&self.identity)
+    }
 }
 
 #[derive(Debug, Args)]
@@ -96,6 +129,11 @@ pub(super) struct PruneArgs {
     /// Show what would be removed, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// Verify from the first log entry, not from a backup that was verified before
+    #[arg(long)]
+    full_replay: bool,
+    #[command(flatten)]
+    identity: IdentityArg,
     #[command(flatten)]
     work: WorkDirArg,
 }
@@ -119,13 +157,20 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
         BackupCommand::Verify(args) => inspect::verify(global, &args).await,
         BackupCommand::Prune(args) => prune(global, &args).await,
         BackupCommand::Restore(args) => restore::run(global, &args).await,
+        BackupCommand::Keygen(args) => {
+            let recipient = encryption::generate(&args.file, args.post_quantum)?;
+            let identity = args.file.display().to_string();
+            output::print_record(global.output, vec![("recipient", json!(recipient)), ("identity", json!(identity))]);
+            Ok(())
+        }
     }
 }
 
 async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
-    let target = Target::open(&args.at.target)?;
+    let target = Target::open(&args.at.target)?.with_identities(args.identity.read()?);
     let retention = Retention { last: args.keep_last.map_or(0, usize::from), within: args.keep_within };
-    let pruned = prune::prune(&target, retention, args.dry_run, &args.work.path(), &Steps::default()).await?;
+    let mode = Mode { is_dry_run: args.dry_run, is_full_replay: args.full_replay, work_dir: &args.work.path() };
+    let pruned = prune::prune_with(&target, retention, mode, &Steps::default()).await?;
     output::print_record(
         global.output,
         vec![
@@ -142,7 +187,7 @@ async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Shows the progress of one step at a time on standard error.
+/// Shows the progress of one step at a time on standard error. Short steps are not shown.
 #[derive(Default)]
 struct Steps(RefCell<Option<Progress>>);
 
@@ -155,10 +200,10 @@ impl Steps {
 impl Observer for Steps {
     fn begin(&self, step: &'static str, total: Amount) {
         self.finish();
-        self.0.replace(Some(match total {
-            Amount::Bytes(bytes) => Progress::of_bytes(step, bytes),
-            Amount::Entries(entries) => Progress::of_entries(step, entries),
-        }));
+        self.0.replace(match total {
+            Amount::Bytes(bytes) => (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::of_bytes(step, bytes)),
+            Amount::Entries(entries) => (entries >= BACKUP_PROGRESS_ENTRIES_MIN).then(|| Progress::of_entries(step, entries)),
+        });
     }
 
     fn advance(&self, by: u64) {

@@ -1,17 +1,23 @@
 //! Audit archive: segments of consecutive audit records that continue the backups of a target.
 //!
 //! Segments may overlap, because two nodes can archive at once around a change of leader. Both
-//! write committed records, so the overlap is identical.
+//! write committed records, so the overlap is identical. A repair adds an overlap too, so a reader
+//! tries every segment that has the next record.
+
+use std::collections::VecDeque;
+use std::io::Read as _;
+use std::ops::RangeInclusive;
 
 use prost::Message as _;
 
-use super::catalog::{self, Owner};
-use super::manifest::{Backup, State, VERSION, check_version};
-use super::target::{AUDIT, PENDING, Target};
+use super::encryption::{self, Recipients};
+use super::manifest::{Backup, ENCRYPTED_VERSION, State, VERSION, check_version};
+use super::target::{AUDIT, Target};
 use super::verify::replay_failure;
 use super::{Amount, Observer, hash_of, is_hash};
 use crate::operations::exit::{Code, Failure};
 use crate::storage::audit::Chain;
+use crate::storage::codec::decode_audit_link;
 use crate::storage::offline::{Replayed, Verifier};
 use crate::storage::{AuditHash, LogPosition};
 
@@ -24,6 +30,32 @@ struct Content {
     /// As the ledger stores them, because their hashes are computed over these bytes.
     #[prost(bytes = "vec", repeated, tag = "3")]
     records: Vec<Vec<u8>>,
+    /// Only if encrypted: the hash before the first record, and that of each record.
+    #[prost(bytes = "vec", repeated, tag = "4")]
+    hashes: Vec<Vec<u8>>,
+    /// In place of `records`: the plain segment, encrypted.
+    #[prost(bytes = "vec", tag = "5")]
+    encrypted: Vec<u8>,
+}
+
+/// The audit hashes of a segment, which can be read without a key.
+pub(super) struct Links {
+    pub(super) cluster_id: String,
+    first_index: u64,
+    /// They start with the one before `first_index`.
+    hashes: Vec<AuditHash>,
+}
+
+impl Links {
+    pub(super) fn at(&self, log_index: u64) -> Option<AuditHash> {
+        self.hashes.get(usize::try_from(log_index.checked_add(1)?.checked_sub(self.first_index)?).ok()?).copied()
+    }
+}
+
+/// Returns the hash before the first record, and that of each.
+fn hashes_of(records: &[Vec<u8>]) -> Option<Vec<AuditHash>> {
+    let (_, previous) = decode_audit_link(records.first()?).ok()?;
+    Some(std::iter::once(previous).chain(records.iter().map(|record| AuditHash::of(record))).collect())
 }
 
 /// A segment, as its name describes it.
@@ -32,39 +64,116 @@ pub struct Segment {
     pub first_index: u64,
     pub last_index: u64,
     hash: String,
+    pub(super) key_set: Option<String>,
     pub size_bytes: u64,
 }
 
 impl Segment {
-    pub(super) fn key(&self) -> String {
-        format!("{AUDIT}/{:020}-{:020}-{}", self.first_index, self.last_index, self.hash)
+    pub(crate) fn key(&self) -> String {
+        let suffix = encryption::suffix(self.key_set.as_deref());
+        format!("{AUDIT}/{:020}-{:020}-{}{suffix}", self.first_index, self.last_index, self.hash)
+    }
+
+    pub(super) fn title(&self) -> String {
+        format!("audit segment {}", self.key())
     }
 
     fn parse(name: &str, size_bytes: u64) -> Option<Self> {
+        let (name, key_set) = encryption::split_suffix(name);
         let (first, rest) = name.split_once('-')?;
         let (last, hash) = rest.split_once('-').filter(|(_, hash)| is_hash(hash))?;
-        Some(Self { first_index: first.parse().ok()?, last_index: last.parse().ok()?, hash: hash.to_owned(), size_bytes })
+        let (hash, key_set) = (hash.to_owned(), key_set.map(str::to_owned));
+        Some(Self { first_index: first.parse().ok()?, last_index: last.parse().ok()?, hash, key_set, size_bytes })
     }
 
     fn refused(&self, cause: impl std::fmt::Display) -> Failure {
-        broken(format!("audit segment {} {cause}", self.key()))
+        broken(format!("{} {cause}", self.title()))
     }
 
-    async fn read(&self, target: &Target, cluster_id: &str) -> Result<Vec<Vec<u8>>, Failure> {
+    /// Writes consecutive records of a ledger, of which there is at least one.
+    pub(super) async fn write(
+        target: &Target,
+        cluster_id: &str,
+        records: Vec<Vec<u8>>,
+        recipients: &Recipients,
+    ) -> Result<Self, Failure> {
+        let mut chain = Chain::from_anywhere();
+        let positions = records.iter().map(|record| chain.follow_unread(record)).collect::<Result<Vec<_>, _>>();
+        let positions = positions.map_err(|error| {
+            Failure::new(Code::Failed, format!("cannot archive this node's {error}"), "run `stampede check invariants` on it")
+        })?;
+        let (first_index, last_index) = (positions[0].index, positions[positions.len() - 1].index);
+        let mut content = Content { version: VERSION, cluster_id: cluster_id.to_owned(), records, ..Content::default() };
+        if let Some(mut encryption) = recipients.encrypt() {
+            let hashes = hashes_of(&content.records).into_iter().flatten().map(|hash| hash.0.to_vec()).collect();
+            let encrypted = [encryption.push(&content.encode_to_vec()), encryption.finish()].concat();
+            content = Content { version: ENCRYPTED_VERSION, records: Vec::new(), hashes, encrypted, ..content };
+        }
+        let bytes = content.encode_to_vec();
+        let (hash, size_bytes) = (hash_of(&bytes), bytes.len() as u64);
+        let segment = Self { first_index, last_index, hash, key_set: recipients.key_set(), size_bytes };
+        target.put(&segment.key(), bytes).await?;
+        Ok(segment)
+    }
+
+    /// Reads the segment, and checks it against its name.
+    async fn load(&self, target: &Target) -> Result<(Content, Links), Failure> {
         let bytes = target.get(&self.key()).await?.ok_or_else(|| self.refused("is missing"))?;
         if hash_of(&bytes) != self.hash {
             return Err(self.refused("is truncated or altered: it differs from its hash"));
         }
         let content = Content::decode(bytes).map_err(|error| self.refused(format_args!("is unreadable: {error}")))?;
         check_version(&self.key(), content.version)?;
+        let hashes = match content.version {
+            ENCRYPTED_VERSION => content.hashes.iter().map(|hash| hash.as_slice().try_into().ok().map(AuditHash)).collect(),
+            _ => hashes_of(&content.records),
+        };
+        let hashes: Vec<AuditHash> = hashes.ok_or_else(|| self.refused("is unreadable: it has no valid audit hashes"))?;
+        let links = Links { cluster_id: content.cluster_id.clone(), first_index: self.first_index, hashes };
+        Ok((content, links))
+    }
+
+    async fn load_of(&self, target: &Target, cluster_id: &str) -> Result<(Content, Links), Failure> {
+        let (content, links) = self.load(target).await?;
         if content.cluster_id != cluster_id {
             return Err(self.refused(format_args!("is foreign: it is of cluster {}, not {cluster_id}", content.cluster_id)));
         }
-        let span = self.last_index.checked_sub(self.first_index).and_then(|span| span.checked_add(1));
-        if span != Some(content.records.len() as u64) {
-            return Err(self.refused(format_args!("has {} records, which its name contradicts", content.records.len())));
+        let records = links.hashes.len().saturating_sub(1) as u64;
+        if self.last_index.checked_sub(self.first_index).and_then(|span| span.checked_add(1)) != Some(records) {
+            return Err(self.refused(format_args!("has {records} records, which its name contradicts")));
         }
-        Ok(content.records)
+        Ok((content, links))
+    }
+
+    /// Checks the stored bytes. It needs no key.
+    pub(super) async fn check(&self, target: &Target, cluster_id: &str) -> Result<(), Failure> {
+        self.load_of(target, cluster_id).await.map(drop)
+    }
+
+    /// Returns `None` if the segment is gone or damaged.
+    pub(super) async fn links(&self, target: &Target) -> Result<Option<Links>, Failure> {
+        match self.load(target).await {
+            Ok((_, links)) => Ok(Some(links)),
+            Err(failure) if failure.code == Code::VerificationFailed => Ok(None),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Returns its records. [`Code::VerificationFailed`] means that it is damaged or foreign, and
+    /// [`Code::Denied`] that the target has no identity for it.
+    pub(crate) async fn read(&self, target: &Target, cluster_id: &str) -> Result<Vec<Vec<u8>>, Failure> {
+        let (content, links) = self.load_of(target, cluster_id).await?;
+        if content.version != ENCRYPTED_VERSION {
+            return Ok(content.records);
+        }
+        let mut plain = Vec::new();
+        let read = target.identities().decrypt(&self.title(), content.encrypted.as_slice())?.read_to_end(&mut plain);
+        read.map_err(|error| self.refused(format_args!("cannot be decrypted: {error}")))?;
+        let records = Content::decode(plain.as_slice()).map(|plain| plain.records).unwrap_or_default();
+        if hashes_of(&records) != Some(links.hashes) {
+            return Err(self.refused("is altered: its decrypted records differ from its hashes"));
+        }
+        Ok(records)
     }
 }
 
@@ -89,11 +198,27 @@ pub fn reach(segments: &[Segment], log_index: u64) -> u64 {
     segments.iter().fold(log_index, extend)
 }
 
+/// Returns the log indexes above `after`, up to `through`, that `segments` lack. They must be
+/// ordered by their first index.
+pub(crate) fn gaps<'a>(segments: impl IntoIterator<Item = &'a Segment>, after: u64, through: u64) -> Vec<RangeInclusive<u64>> {
+    let (mut gaps, mut end) = (Vec::new(), after);
+    for segment in segments.into_iter().take_while(|segment| segment.first_index <= through) {
+        if segment.first_index.saturating_sub(1) > end {
+            gaps.push(end + 1..=segment.first_index - 1);
+        }
+        end = end.max(segment.last_index);
+    }
+    if end < through {
+        gaps.push(end + 1..=through);
+    }
+    gaps
+}
+
 /// Reader of the archived records after a backup, one segment at a time.
 pub struct Reader<'a> {
     target: &'a Target,
     backup: &'a Backup,
-    segments: std::vec::IntoIter<Segment>,
+    segments: VecDeque<Segment>,
     chain: Chain,
     next_index: u64,
     /// The last log index of the archive, or of the backup if that is higher.
@@ -107,7 +232,7 @@ impl<'a> Reader<'a> {
         let (segments, state) = (segments(target).await?, &backup.manifest.state);
         let last_index = segments.iter().map(|segment| segment.last_index).fold(state.log_index, u64::max);
         let (chain, next_index) = (chain_after(state)?, state.log_index + 1);
-        Ok(Self { target, backup, segments: segments.into_iter(), chain, next_index, last_index })
+        Ok(Self { target, backup, segments: segments.into(), chain, next_index, last_index })
     }
 
     /// Returns the next records as they are stored, or `None` at the end.
@@ -116,24 +241,34 @@ impl<'a> Reader<'a> {
     /// A segment is missing, damaged or foreign, or does not continue the backup's hash chain.
     pub async fn next(&mut self) -> Result<Option<Vec<Vec<u8>>>, Failure> {
         let next = self.next_index;
-        let Some(segment) = self.segments.find(|segment| segment.last_index >= next) else { return Ok(None) };
-        if segment.first_index > next {
-            let (last, id) = (segment.first_index - 1, &self.backup.id);
-            return Err(broken(format!("the audit archive lacks records {next} to {last}, which follow backup {id}")));
+        while self.segments.front().is_some_and(|segment| segment.last_index < next) {
+            self.segments.pop_front();
         }
-        let records = (segment.first_index..).zip(segment.read(self.target, &self.backup.manifest.cluster_id).await?);
-        let records: Vec<_> = records.filter(|(index, _)| *index >= next).map(|(_, record)| record).collect();
-        let linked = records.iter().try_for_each(|record| self.chain.follow_unread(record).map(drop));
-        linked.map_err(|error| segment.refused(format_args!("does not continue the history: {error}")))?;
-        self.next_index = segment.last_index + 1;
-        Ok(Some(records))
+        let Some(first) = self.segments.front() else { return Ok(None) };
+        let (last, id) = (first.first_index.saturating_sub(1), &self.backup.id);
+        let mut failure = broken(format!("the audit archive lacks records {next} to {last}, which follow backup {id}"));
+        for segment in self.segments.iter().take_while(|it| it.first_index <= next).filter(|it| it.last_index >= next) {
+            match segment.read(self.target, &self.backup.manifest.cluster_id).await {
+                Ok(records) => {
+                    let records = (segment.first_index..).zip(records).filter(|(index, _)| *index >= next);
+                    let records: Vec<_> = records.map(|(_, record)| record).collect();
+                    let linked = records.iter().try_for_each(|record| self.chain.follow_unread(record).map(drop));
+                    linked.map_err(|error| segment.refused(format_args!("does not continue the history: {error}")))?;
+                    self.next_index = segment.last_index + 1;
+                    return Ok(Some(records));
+                }
+                Err(latest) if failure.code == Code::VerificationFailed => failure = latest,
+                // An earlier segment may be intact, so this is not the failure to report.
+                Err(_) => {}
+            }
+        }
+        Err(failure)
     }
 }
 
 fn chain_after(state: &State) -> Result<Chain, Failure> {
-    let mut head = AuditHash::GENESIS;
-    hex::decode_to_slice(&state.audit_head, &mut head.0)
-        .map_err(|error| broken(format!("the backup at log index {} has an invalid audit head: {error}", state.log_index)))?;
+    let invalid = || broken(format!("the backup at log index {} has an invalid audit head", state.log_index));
+    let head = state.audit_hash().ok_or_else(invalid)?;
     Ok(Chain::behind(LogPosition { term: state.log_term, index: state.log_index }, head))
 }
 
@@ -165,75 +300,17 @@ pub async fn follow(
     Ok(Some(replayed))
 }
 
-/// The end of an archive, where the next segment starts.
-pub(super) struct Tail {
-    pub(super) last_index: u64,
-    chain: Chain,
-}
-
-impl Tail {
-    /// Returns `None` if the target has no backup to continue. A new archive starts after the
-    /// oldest backup, so that it continues all of them.
-    pub(super) async fn find(target: &Target, owner: &Owner) -> Result<Option<Self>, Failure> {
-        // Read in this order, so that a backup that finishes meanwhile is in one of the two.
-        let pending = catalog::read_manifests(target, PENDING).await?;
-        let finished = catalog::entries(target, owner).await?;
-        if finished.iter().all(|(_, backup)| backup.is_err()) {
-            return Ok(None);
-        }
-        let mut states: Vec<_> =
-            finished.into_iter().chain(pending).filter_map(|(_, it)| Some(it.ok()?.manifest.state)).collect();
-        states.sort_by_key(|state| state.log_index);
-        let oldest = &states[0];
-        let mut segments = segments(target).await?;
-        segments.sort_by_key(|segment| std::cmp::Reverse(segment.last_index));
-        match segments.first().filter(|last| last.last_index > oldest.log_index) {
-            Some(last) => {
-                let records = last.read(target, &owner.cluster_id).await.map_err(|failure| match failure.code {
-                    Code::VerificationFailed => {
-                        Failure { next: "remove the segment; it is then written again".to_owned(), ..failure }
-                    }
-                    _ => failure,
-                })?;
-                let mut chain = Chain::from_anywhere();
-                records
-                    .iter()
-                    .try_for_each(|record| chain.follow_unread(record).map(drop))
-                    .map_err(|error| last.refused(error))?;
-                Ok(Some(Self { last_index: last.last_index, chain }))
-            }
-            None => Ok(Some(Self { last_index: oldest.log_index, chain: chain_after(oldest)? })),
-        }
-    }
-
-    /// Writes `records`, of which there is at least one, as the next segment.
-    pub(super) async fn append(&mut self, target: &Target, owner: &Owner, records: Vec<Vec<u8>>) -> Result<(), Failure> {
-        let mut chain = self.chain;
-        for record in &records {
-            chain.follow_unread(record).map_err(|error| other_history(target, error))?;
-        }
-        let (first_index, last_index) = (self.last_index + 1, self.last_index + records.len() as u64);
-        let bytes = Content { version: VERSION, cluster_id: owner.cluster_id.clone(), records }.encode_to_vec();
-        let segment = Segment { first_index, last_index, hash: hash_of(&bytes), size_bytes: bytes.len() as u64 };
-        target.put(&segment.key(), bytes).await?;
-        *self = Self { last_index, chain };
-        Ok(())
-    }
-}
-
-pub(super) fn other_history(target: &Target, cause: impl std::fmt::Display) -> Failure {
-    let message = format!("this cluster's history does not continue the one in {target}: {cause}");
-    Failure::new(Code::VerificationFailed, message, "find out whether the nodes were started on old copies of their disks")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn reach_crosses_overlaps_and_stops_at_a_gap() {
-        let segment = |(first_index, last_index)| Segment { first_index, last_index, hash: String::new(), size_bytes: 0 };
+        let segment =
+            |(first_index, last_index)| Segment { first_index, last_index, hash: String::new(), key_set: None, size_bytes: 0 };
         let segments = [(3, 5), (6, 9), (6, 7), (8, 12), (14, 20)].map(segment);
         assert_eq!([1, 2, 7, 12, 13, 30].map(|index| reach(&segments, index)), [1, 12, 12, 12, 20, 30]);
+        assert_eq!(gaps(&segments, 1, 22), [2..=2, 13..=13, 21..=22]);
+        assert_eq!([gaps(&segments, 7, 13), gaps(&segments, 13, 20), gaps(&segments, 30, 20)].concat(), [13..=13]);
     }
 }

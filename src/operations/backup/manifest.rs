@@ -7,18 +7,20 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
-use super::target::FILES;
+use super::encryption::{Recipients, is_key_set};
 use super::{damaged, hash_of, is_hash};
 use crate::domain::LedgerTime;
 use crate::limits::BACKUP_MANIFEST_BYTES_MAX;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::BackupHeader;
-use crate::storage::LedgerMeta;
 use crate::storage::codec::decode_meta;
+use crate::storage::{AuditHash, LedgerMeta};
 
 /// Version of the target's layout, of manifests and of audit segments. Raise it when an older
 /// program could misread them. Readers ignore unknown keys, so an addition needs no new version.
 pub const VERSION: u32 = 1;
+/// Version of an encrypted manifest or segment, and of a target that has one.
+pub(super) const ENCRYPTED_VERSION: u32 = 2;
 
 /// Hexadecimal digits of the manifest's hash in an id.
 const ID_HASH_DIGITS: usize = 16;
@@ -99,11 +101,10 @@ impl State {
             members: members.collect(),
         }
     }
-}
 
-impl LedgerFile {
-    pub(super) fn key(&self) -> String {
-        format!("{FILES}/{}", self.blake3)
+    pub(super) fn audit_hash(&self) -> Option<AuditHash> {
+        let mut hash = AuditHash::GENESIS;
+        hex::decode_to_slice(&self.audit_head, &mut hash.0).ok().map(|()| hash)
     }
 }
 
@@ -118,13 +119,32 @@ impl Manifest {
         std::iter::once(&self.key_check).chain(&self.later_key_checks).cloned()
     }
 
-    pub(super) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec_pretty(self).expect("a manifest has only strings and integers")
+    /// The recipients are there for the operator, who must find the matching identity.
+    fn encode(&self, recipients: &Recipients) -> Vec<u8> {
+        #[derive(Serialize)]
+        struct Stored<'a> {
+            #[serde(flatten)]
+            manifest: &'a Manifest,
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            recipients: Vec<String>,
+        }
+        let stored = Stored { manifest: self, recipients: recipients.texts() };
+        serde_json::to_vec_pretty(&stored).expect("a manifest has only strings and integers")
     }
 }
 
+pub(super) fn version_for(recipients: &Recipients) -> u32 {
+    if recipients.is_empty() { VERSION } else { ENCRYPTED_VERSION }
+}
+
 impl Backup {
-    pub(super) fn of_header(header: BackupHeader) -> Result<Self, Failure> {
+    /// Identifies the recipients of an encrypted backup. It is the middle part of the id.
+    pub(crate) fn key_set(&self) -> Option<&str> {
+        self.id.split('-').nth(1).filter(|part| self.manifest.version == ENCRYPTED_VERSION && is_key_set(part))
+    }
+
+    /// Returns the backup of a pinned state, and its manifest as it is stored.
+    pub(super) fn of_header(header: BackupHeader, recipients: &Recipients) -> Result<(Self, Vec<u8>), Failure> {
         let meta = decode_meta(&header.ledger_meta).map_err(|error| {
             Failure::new(Code::Failed, format!("cannot read the node's header: {error}"), "use the node's version of stampede")
         })?;
@@ -134,7 +154,7 @@ impl Backup {
             blake3: hex::encode(file.blake3),
         });
         let manifest = Manifest {
-            version: VERSION,
+            version: version_for(recipients),
             cluster_id: header.cluster_id,
             cluster_name: header.cluster_name,
             node_id: header.node_id,
@@ -148,7 +168,9 @@ impl Backup {
         };
         let taken_at = UNIX_EPOCH + Duration::from_millis(manifest.taken_at_ms).min(YEAR_9999_END);
         let time = humantime::format_rfc3339_seconds(taken_at).to_string().replace(['-', ':'], "");
-        Ok(Self { id: format!("{time}-{}", &hash_of(&manifest.encode())[..ID_HASH_DIGITS]), manifest })
+        let (bytes, key_set) = (manifest.encode(recipients), recipients.key_set().map(|key_set| key_set + "-"));
+        let id = format!("{time}-{}{}", key_set.unwrap_or_default(), &hash_of(&bytes)[..ID_HASH_DIGITS]);
+        Ok((Self { id, manifest }, bytes))
     }
 
     pub(super) fn decode(id: &str, bytes: &[u8]) -> Result<Self, Failure> {
@@ -162,10 +184,14 @@ impl Backup {
         if has_control_character(&serde_json::json!(manifest)) {
             return Err(damaged(format!("{what} has a control character in its text")));
         }
-        match manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
-            Some(file) => Err(damaged(format!("{what} has an invalid hash for {}", file.name))),
-            None => Ok(Self { id: id.to_owned(), manifest }),
+        if let Some(file) = manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
+            return Err(damaged(format!("{what} has an invalid hash for {}", file.name)));
         }
+        let backup = Self { id: id.to_owned(), manifest };
+        if backup.manifest.version == ENCRYPTED_VERSION && backup.key_set().is_none() {
+            return Err(damaged(format!("{what} is encrypted, but its id has no key set")));
+        }
+        Ok(backup)
     }
 }
 
@@ -198,10 +224,11 @@ fn check_size(what: &str, bytes: &[u8]) -> Result<(), Failure> {
 }
 
 pub(super) fn check_version(what: &str, version: u32) -> Result<(), Failure> {
-    if version == VERSION {
+    if [VERSION, ENCRYPTED_VERSION].contains(&version) {
         return Ok(());
     }
-    let message = format!("{what} has version {version}, but this program reads only version {VERSION}");
+    let message =
+        format!("{what} has version {version}, but this program reads only versions {VERSION} and {ENCRYPTED_VERSION}");
     Err(Failure::new(Code::Failed, message, "use the version of stampede that wrote it"))
 }
 
@@ -266,12 +293,13 @@ mod tests {
         fuzz::run(&[sample().to_string().into_bytes()], |input| {
             assert!(Backup::decode("20261005T031451Z-0123456789abcdef", input).is_err());
             match decode(input) {
-                Ok(Backup { manifest, .. }) => {
+                Ok(backup) => {
+                    let manifest = &backup.manifest;
                     for file in &manifest.files {
                         assert!(file.size_bytes <= manifest.size_bytes());
-                        assert_eq!(file.key().split(['/', '.']).count(), 2, "a key stays in its folder");
+                        assert_eq!(backup.file_key(file).split(['/', '.']).count(), 2, "a key stays in its folder");
                     }
-                    assert_eq!(decode(&manifest.encode()).unwrap().manifest, manifest);
+                    assert_eq!(&decode(&manifest.encode(&Recipients::default())).unwrap().manifest, manifest);
                 }
                 Err(failure) => fuzz::assert_discreet(&failure.message, &[]),
             }

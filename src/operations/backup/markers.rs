@@ -11,7 +11,6 @@ use tokio::time::{Instant, sleep};
 
 use super::Observer;
 use super::catalog::manifest_key;
-use super::manifest::Backup;
 use super::target::{Object, PENDING, PRUNING, Target};
 use crate::limits::{BACKUP_MARKER_RENEWAL, BACKUP_POLL_INTERVAL, BACKUP_PRUNE_LEASE};
 use crate::operations::exit::{Code, Failure};
@@ -30,8 +29,8 @@ impl Object {
 }
 
 impl<'a> Marker<'a> {
-    pub(super) fn of_backup(target: &'a Target, backup: &Backup) -> Self {
-        Self { target, key: manifest_key(PENDING, &backup.id), content: backup.manifest.encode(), written: Instant::now() }
+    pub(super) fn of_backup(target: &'a Target, id: &str, manifest: Vec<u8>) -> Self {
+        Self { target, key: manifest_key(PENDING, id), content: manifest, written: Instant::now() }
     }
 
     pub(super) fn of_prune(target: &'a Target) -> Self {

@@ -1,12 +1,13 @@
 //! Backups: writing them to a target, verifying them and pruning them.
 //!
-//! `docs/operate/backup.md` describes the format. A target holds one cluster:
+//! `docs/reference/backup-format.md` describes the format. A target holds one cluster:
 //!
 //! ```text
 //! cluster.json                 the cluster that owns the target
 //! files/<hash>                 a ledger file, shared by all backups that contain it
 //! backups/<id>.json            a manifest; it is written last, and makes the backup exist
 //! audit/<first>-<last>-<hash>  audit records that continue the backups
+//! verified/<id>.json           the mark of a backup that a replay has verified
 //! pending/<id>.json            the manifest of a backup in progress
 //! pruning/<uuid>               the marker of a prune in progress
 //! ```
@@ -14,6 +15,9 @@
 pub mod archive;
 pub mod catalog;
 pub mod create;
+pub(crate) mod encryption;
+mod files;
+pub(crate) mod history;
 pub mod location;
 pub mod manifest;
 mod markers;
@@ -21,7 +25,9 @@ pub mod prune;
 mod s3;
 pub mod schedule;
 pub mod target;
+pub(crate) mod verified;
 pub mod verify;
+pub(crate) mod volume;
 
 use super::exit::{Code, Failure};
 
@@ -56,5 +62,9 @@ fn hash_of(bytes: &[u8]) -> String {
 }
 
 fn is_hash(text: &str) -> bool {
-    text.len() == 2 * blake3::OUT_LEN && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+    is_hex(text, 2 * blake3::OUT_LEN)
+}
+
+fn is_hex(text: &str, digits: usize) -> bool {
+    text.len() == digits && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }

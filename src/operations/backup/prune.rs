@@ -1,16 +1,22 @@
 //! Retention: removes old backups, and then the files and audit segments that no backup needs.
+//!
+//! An object is removed only if a kept backup contains its history. `leases/` is never touched.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 
+use super::archive::Segment;
 use super::catalog::{self, Owner, StoredFiles, manifest_key};
+use super::files::is_file_name;
+use super::history::{self, Known};
 use super::manifest::Backup;
 use super::markers::Marker;
 use super::target::{BACKUPS, FILES, PENDING, PRUNING, Target};
-use super::{Observer, archive, is_hash, verify};
+use super::verify::{Fetched, refused};
+use super::{Observer, archive, verified};
 use crate::clock;
 use crate::limits::{BACKUP_ABANDONED_AFTER, BACKUP_PRUNE_LEASE, BACKUP_REQUEST_TIMEOUT, BACKUP_SMALL_REQUESTS_MAX};
 use crate::operations::exit::{Code, Failure};
@@ -39,8 +45,8 @@ pub struct Pruned {
 /// one passes, and those are kept whatever `retention` says.
 ///
 /// # Errors
-/// No backup passes, a manifest is refused, or the target failed. An interrupted prune leaves every
-/// remaining backup complete.
+/// No backup passes, a manifest is refused, the target holds two histories, or it failed. An
+/// interrupted prune leaves every remaining backup complete.
 pub async fn prune(
     target: &Target,
     retention: Retention,
@@ -48,8 +54,26 @@ pub async fn prune(
     work_dir: &Path,
     observer: &dyn Observer,
 ) -> Result<Pruned, Failure> {
+    prune_with(target, retention, Mode { is_dry_run, is_full_replay: false, work_dir }, observer).await
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Mode<'a> {
+    pub(crate) is_dry_run: bool,
+    pub(crate) is_full_replay: bool,
+    pub(crate) work_dir: &'a Path,
+}
+
+pub(crate) async fn prune_with(
+    target: &Target,
+    retention: Retention,
+    mode: Mode<'_>,
+    observer: &dyn Observer,
+) -> Result<Pruned, Failure> {
     let owner = catalog::owner(target).await?;
     let backups = catalog::backups(target, &owner).await?;
+    let known = Known::with_backups(target, &owner.cluster_id, &backups).await?;
+    history::check_target(target, &known).await?;
     let now_ms = clock::unix_ms();
     let is_recent = |backup: &Backup| {
         retention
@@ -58,26 +82,48 @@ pub async fn prune(
     };
     let older = &backups[..backups.len().saturating_sub(retention.last)];
     let mut removed: Vec<String> = older.iter().filter(|backup| !is_recent(backup)).map(|backup| backup.id.clone()).collect();
-    let verified = if removed.is_empty() { None } else { Some(newest_good(target, &backups, work_dir, observer).await?) };
-    // Newer backups that failed are kept too: they know more, and may yet be repaired.
-    let superseded = backups.iter().take_while(|backup| Some(&backup.id) != verified.as_ref());
-    let superseded: BTreeSet<&String> = superseded.map(|backup| &backup.id).collect();
-    removed.retain(|id| superseded.contains(id));
+    let (mut verified, mut contained) = (None, Vec::new());
+    if !removed.is_empty() {
+        let first_kept = backups.iter().find(|backup| !removed.contains(&backup.id));
+        let through = first_kept.map_or(u64::MAX, |backup| backup.manifest.state.log_index);
+        let (good, segments) = newest_good(target, &backups, &known, through, mode, observer).await?;
+        // Newer backups that failed are kept too: they know more, and may yet be repaired.
+        removed.retain(|id| backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id));
+        (verified, contained) = (Some(good), segments);
+    }
     let mut pruned = Pruned { removed, verified, ..Pruned::default() };
-    if is_dry_run {
-        plan(target, &owner, now_ms, &mut pruned).await?;
+    if mode.is_dry_run {
+        plan(target, &owner, now_ms, &contained, &mut pruned).await?;
         return Ok(pruned);
     }
     let mut marker = Marker::of_prune(target);
-    let swept = sweep(target, &owner, &mut marker, &mut pruned).await;
+    let swept = sweep(target, &owner, &mut marker, &contained, &mut pruned).await;
     marker.remove().await;
-    swept.map(|()| pruned)
+    swept?;
+    for id in &pruned.removed {
+        verified::unmark(target, id).await;
+    }
+    Ok(pruned)
 }
 
-async fn newest_good(target: &Target, backups: &[Backup], work_dir: &Path, observer: &dyn Observer) -> Result<String, Failure> {
+/// Returns the id of the newest backup that passes, and its segments up to log index `through`.
+async fn newest_good(
+    target: &Target,
+    backups: &[Backup],
+    known: &Known,
+    through: u64,
+    mode: Mode<'_>,
+    observer: &dyn Observer,
+) -> Result<(String, Vec<Segment>), Failure> {
     for backup in backups.iter().rev() {
-        match verify::verify(target, backup, work_dir, observer).await {
-            Ok(_) => return Ok(backup.id.clone()),
+        let check = async {
+            let copy = Fetched::new(target, backup, mode.work_dir, observer).await?;
+            known.check_trail(target, &copy.ledger, backup)?;
+            let contained = contained_segments(target, &copy, backup, known, through, observer).await?;
+            copy.verify(mode.is_full_replay, !mode.is_dry_run).await.map(|_| contained)
+        };
+        match check.await {
+            Ok(contained) => return Ok((backup.id.clone(), contained)),
             Err(failure) if failure.code == Code::VerificationFailed => observer.note(&failure.message),
             Err(failure) => return Err(failure),
         }
@@ -86,9 +132,51 @@ async fn newest_good(target: &Target, backups: &[Backup], work_dir: &Path, obser
     Err(Failure::new(Code::RefusedForSafety, format!("no backup in {target} passes verification"), next))
 }
 
-async fn sweep(target: &Target, owner: &Owner, marker: &mut Marker<'_>, pruned: &mut Pruned) -> Result<(), Failure> {
+/// Returns the segments up to log index `through` whose records are in the audit trail of `backup`.
+/// A damaged one counts if intact ones have all of its indexes.
+async fn contained_segments(
+    target: &Target,
+    copy: &Fetched<'_>,
+    backup: &Backup,
+    known: &Known,
+    through: u64,
+    observer: &dyn Observer,
+) -> Result<Vec<Segment>, Failure> {
+    let through = through.min(backup.manifest.state.log_index);
+    let old: Vec<&Segment> = known.segments.iter().filter(|segment| segment.last_index <= through).collect();
+    let (mut contained, mut unreadable) = (Vec::new(), Vec::new());
+    for batch in old.chunks(BACKUP_SMALL_REQUESTS_MAX) {
+        for (&segment, links) in batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await) {
+            let ours = copy.ledger.audit_hash(segment.last_index).map_err(|error| refused(backup, error))?;
+            match links?.map(|links| (links.cluster_id == known.cluster_id, links.at(segment.last_index))) {
+                Some((true, Some(hash))) if Some(hash) == ours => contained.push(segment.clone()),
+                Some((true, Some(_))) => {
+                    let backup = format!("backup {}", backup.id);
+                    return Err(history::two_histories(target, &backup, &segment.title(), segment.last_index));
+                }
+                Some(_) => observer.note(&format!("warning: {} is foreign, so it is kept", segment.title())),
+                None => unreadable.push(segment),
+            }
+        }
+    }
+    let is_repaired = |it: &&Segment| archive::reach(&contained, it.first_index.saturating_sub(1)) >= it.last_index;
+    let (repaired, lost): (Vec<_>, Vec<_>) = unreadable.into_iter().partition(is_repaired);
+    for segment in lost {
+        observer.note(&format!("warning: {} is damaged, so it is kept: its history is unknown", segment.title()));
+    }
+    contained.extend(repaired.into_iter().cloned());
+    Ok(contained)
+}
+
+async fn sweep(
+    target: &Target,
+    owner: &Owner,
+    marker: &mut Marker<'_>,
+    contained: &[Segment],
+    pruned: &mut Pruned,
+) -> Result<(), Failure> {
     let now_ms = marker.write().await?;
-    for keys in plan(target, owner, now_ms, pruned).await? {
+    for keys in plan(target, owner, now_ms, contained, pruned).await? {
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
             // Once the marker has expired, a backup may have started that the plan does not know.
             if marker.age() + BACKUP_REQUEST_TIMEOUT >= BACKUP_PRUNE_LEASE {
@@ -105,7 +193,13 @@ async fn sweep(target: &Target, owner: &Owner, marker: &mut Marker<'_>, pruned: 
 
 /// Completes `pruned`, and returns the keys to remove in two rounds: first the manifests and
 /// markers, then what they referred to.
-async fn plan(target: &Target, owner: &Owner, now_ms: u64, pruned: &mut Pruned) -> Result<[Vec<String>; 2], Failure> {
+async fn plan(
+    target: &Target,
+    owner: &Owner,
+    now_ms: u64,
+    contained: &[Segment],
+    pruned: &mut Pruned,
+) -> Result<[Vec<String>; 2], Failure> {
     // Read in this order, so that a backup that finishes meanwhile is in one of the two.
     let pending = catalog::read_manifests(target, PENDING).await?;
     let mut needed = catalog::backups(target, owner).await?;
@@ -130,13 +224,14 @@ async fn plan(target: &Target, owner: &Owner, now_ms: u64, pruned: &mut Pruned) 
     let dead_prunes = target.list(PRUNING).await?.into_iter().filter(|marker| marker.is_older_than(BACKUP_PRUNE_LEASE, now_ms));
     first.extend(dead_prunes.map(|marker| format!("{PRUNING}/{}", marker.name)));
 
-    let hashes: BTreeSet<&String> = needed.iter().flat_map(|backup| &backup.manifest.files).map(|file| &file.blake3).collect();
-    let files = StoredFiles::list(target).await?.0.into_iter().filter(|(name, _)| is_hash(name) && !hashes.contains(name));
-    let mut second: Vec<(String, u64)> = files.map(|(hash, size)| (format!("{FILES}/{hash}"), size)).collect();
+    let names: BTreeSet<String> =
+        needed.iter().flat_map(|backup| backup.manifest.files.iter().map(|file| backup.file_name(file))).collect();
+    let files = StoredFiles::list(target).await?.0.into_iter().filter(|(name, _)| is_file_name(name) && !names.contains(name));
+    let mut second: Vec<(String, u64)> = files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
     pruned.files_removed = second.len();
-    // A backup contains every audit record up to its own index.
+    // The archive must still continue the oldest backup, which may be one in progress.
     let oldest = needed.iter().map(|backup| backup.manifest.state.log_index).min();
-    let segments = archive::segments(target).await?.into_iter().filter(|segment| Some(segment.last_index) <= oldest);
+    let segments = contained.iter().filter(|segment| Some(segment.last_index) <= oldest);
     second.extend(segments.map(|segment| (segment.key(), segment.size_bytes)));
     pruned.segments_removed = second.len() - pruned.files_removed;
     pruned.bytes_removed = second.iter().map(|(_, size)| size).sum();

@@ -6,15 +6,18 @@ use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fmt, iter};
 
 use bytes::Bytes;
+use futures_util::TryStreamExt as _;
 use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode};
 
+use super::encryption::Identities;
 use super::location::Location;
 use super::s3;
 use crate::limits::{BACKUP_PART_BYTES, BACKUP_PARTS_IN_FLIGHT};
@@ -25,11 +28,14 @@ pub(super) const BACKUPS: &str = "backups";
 pub(super) const AUDIT: &str = "audit";
 pub(super) const PENDING: &str = "pending";
 pub(super) const PRUNING: &str = "pruning";
+pub(super) const VERIFIED: &str = "verified";
 const FOLDERS: [&str; 5] = [FILES, BACKUPS, AUDIT, PENDING, PRUNING];
 
 pub struct Target {
     location: Location,
     store: Arc<dyn ObjectStore>,
+    identities: Identities,
+    timeout: Option<Duration>,
 }
 
 #[derive(Debug, Clone)]
@@ -73,7 +79,33 @@ impl Target {
                 Arc::new(folder.with_fsync(true))
             }
         };
-        Ok(Self { location: location.clone(), store })
+        Ok(Self { location: location.clone(), store, identities: Identities::default(), timeout: None })
+    }
+
+    /// Sets the keys with which encrypted objects are read.
+    pub(crate) fn with_identities(self, identities: Identities) -> Self {
+        Self { identities, ..self }
+    }
+
+    /// Limits the wait for a manifest, and for each page of a listing.
+    pub(crate) fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout: Some(timeout), ..self }
+    }
+
+    pub(crate) const fn location(&self) -> &Location {
+        &self.location
+    }
+
+    pub(super) const fn identities(&self) -> &Identities {
+        &self.identities
+    }
+
+    async fn in_time<T>(&self, request: impl Future<Output = T>) -> Result<T, Failure> {
+        let Some(timeout) = self.timeout else { return Ok(request.await) };
+        tokio::time::timeout(timeout, request).await.map_err(|_| {
+            let message = format!("{self} did not respond within {}", humantime::format_duration(timeout));
+            Failure::new(Code::TimedOut, message, "check the endpoint and the network, or raise --timeout")
+        })
     }
 
     /// Like [`Self::open`], but creates a missing folder. Its parent must exist, so that a volume
@@ -107,11 +139,15 @@ impl Target {
         }
     }
 
-    /// Returns the objects of a folder, sorted by name.
+    /// Returns the objects of a folder, sorted by name. Hidden files and subfolders are left out,
+    /// because file managers and file servers add them.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Object>, Failure> {
-        let listed = self.store.list_with_delimiter(Some(&folder.into())).await;
-        let listed = listed.map_err(|error| self.failed("list", folder, &error))?;
-        let mut objects: Vec<Object> = listed.objects.into_iter().map(Object::from).collect();
+        let (mut listed, mut objects) = (self.store.list(Some(&folder.into())), Vec::new());
+        while let Some(meta) = self.in_time(listed.try_next()).await?.map_err(|error| self.failed("list", folder, &error))? {
+            if meta.location.parts().count() == 2 && meta.location.filename().is_some_and(|name| !name.starts_with('.')) {
+                objects.push(Object::from(meta));
+            }
+        }
         objects.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(objects)
     }
@@ -135,7 +171,7 @@ impl Target {
                 object.bytes().await
             }
         };
-        self.optional("read", key, read.await)
+        self.optional("read", key, self.in_time(read).await?)
     }
 
     pub(super) async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, Failure> {

@@ -286,6 +286,7 @@ from_value! {
     PathBuf: Value::Path(path) => path.clone();
     Option<PathBuf>: Value::OptionalPath(path) => path.clone();
     Vec<PathBuf>: Value::Paths(paths) => paths.clone();
+    Vec<String>: Value::Texts(texts) => texts.clone();
     Vec<MemberAddresses>: Value::Members(members) => members.clone();
     Profile: Value::Text(text) => Self::named(text);
     TlsMode: Value::Text(text) => match text.as_str() {

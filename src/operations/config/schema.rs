@@ -307,11 +307,11 @@ sections! {
         tls_dir: Option<PathBuf> = Kind::OptionalPath;
     }
 
-    /// Scheduled backups, taken by the leader. Use the same values on all nodes.
+    /// Scheduled backups and the audit archive. Use the same values on all nodes.
     backup: Backup {
         /// A folder that all nodes share, or s3://bucket/prefix with the credentials and endpoint
         /// in the AWS_* environment variables. If empty, the node takes no backups.
-        /// If wrong: the node keeps serving, but logs `backup_failed`. A folder on the disk of
+        /// If wrong: the node keeps serving, but `health` reports it. A folder on the disk of
         /// `node.data_dir` is lost together with the ledger.
         target: String = Kind::BackupTarget;
         /// Time between two backups. Nodes remove none: run `stampede backup prune`.
@@ -325,6 +325,18 @@ sections! {
         /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
         /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
         max_rate: Size = bytes(limits::BACKUP_RATE_DEFAULT, 0, limits::BACKUP_RATE_MAX);
+        /// Public keys, from `stampede backup keygen` or `age-keygen`, to which backups and the
+        /// archive are encrypted. If empty, they are not encrypted.
+        /// If wrong: nothing can be restored without the private key of one of them.
+        recipients: Vec<String> = Kind::Recipients;
+        /// Time between two checks that a restore from the target would work.
+        /// If wrong: damage goes unnoticed for this long. Each check lists the target, and reads
+        /// about 64 MiB of it.
+        check_interval: Duration = Kind::Duration {
+            default: limits::BACKUP_CHECK_INTERVAL_DEFAULT,
+            min: Duration::from_millis(100),
+            max: Duration::from_secs(24 * 60 * 60),
+        };
     }
 
     /// Network access to this node.

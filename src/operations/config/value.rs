@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::size::Size;
 use crate::input;
+use crate::operations::backup::encryption::Recipients;
 use crate::operations::backup::location::Location;
 
 /// The values that a key accepts. Bounds are inclusive. A kind without a default is required.
@@ -50,6 +51,8 @@ pub(super) enum Kind {
     OptionalHttpsUrl,
     /// A folder or `s3://bucket/prefix`; empty stands for none.
     BackupTarget,
+    /// Public keys of `age`: a TOML array, or text with commas between them.
+    Recipients,
     Choice {
         default: &'static str,
         among: &'static [&'static str],
@@ -68,6 +71,7 @@ pub(super) enum Value {
     Path(PathBuf),
     OptionalPath(Option<PathBuf>),
     Paths(Vec<PathBuf>),
+    Texts(Vec<String>),
     Members(Vec<MemberAddresses>),
 }
 
@@ -123,6 +127,7 @@ impl Kind {
                 Ok(Value::Text(directory.join(text).display().to_string()))
             }
             (Self::Paths, _) => read_paths(value, directory),
+            (Self::Recipients, toml::Value::Array(_)) => read_recipients(Vec::deserialize(value.clone()).ok()),
             (Self::Members, toml::Value::Array(_)) => read_members(value),
             (_, toml::Value::String(text)) => self.read_text(text),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
@@ -151,6 +156,10 @@ impl Kind {
             Self::OptionalPath => Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(path()))),
             Self::Paths if text.starts_with('[') => read_paths(&text.parse().map_err(|_| unreadable())?, Path::new(""))?,
             Self::Paths => read_paths(&text.into(), Path::new(""))?,
+            Self::Recipients => {
+                let items = text.trim_matches(['[', ']']).split([',', ' ', '\n']).map(input::unquote);
+                read_recipients(Some(items.filter(|item| !item.is_empty()).map(str::to_owned).collect()))?
+            }
             Self::Name { .. } => Value::Text(text.to_owned()),
             Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
@@ -192,6 +201,7 @@ impl Kind {
             Self::Flag { default } => Some(Value::Flag(*default)),
             Self::Listen { default } => Some(Value::Listen(*default)),
             Self::OptionalPath => Some(Value::OptionalPath(None)),
+            Self::Recipients => Some(Value::Texts(Vec::new())),
             Self::Paths => Some(Value::Paths(Vec::new())),
             Self::OptionalAddress | Self::OptionalHttpsUrl | Self::BackupTarget => Some(Value::Text(String::new())),
             Self::Members => Some(Value::Members(Vec::new())),
@@ -212,6 +222,7 @@ impl Kind {
             Self::Listen { .. } => "an address, ip:port".to_owned(),
             Self::Path => "a path".to_owned(),
             Self::OptionalPath => "a path, or nothing".to_owned(),
+            Self::Recipients => "a list of public keys, age1...".to_owned(),
             Self::Paths => "a list of paths".to_owned(),
             Self::OptionalAddress => "host:port, or nothing".to_owned(),
             Self::OptionalHttpsUrl => "an https:// URL, or nothing".to_owned(),
@@ -237,6 +248,7 @@ impl Value {
                 let shown = path.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
                 toml::Value::String(shown).to_string()
             }
+            Self::Texts(texts) => toml::Value::from(texts.clone()).to_string(),
             Self::Paths(paths) => {
                 toml::Value::from(paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>()).to_string()
             }
@@ -265,6 +277,11 @@ fn read_paths(value: &toml::Value, directory: &Path) -> Result<Value, String> {
             .map_err(|_| format!("expected a list of paths in quotes, found {}", describe_toml(value)))?,
     };
     paths.iter().map(|path| Ok(directory.join(checked_path(path)?))).collect::<Result<_, _>>().map(Value::Paths)
+}
+
+fn read_recipients(texts: Option<Vec<String>>) -> Result<Value, String> {
+    let texts = texts.ok_or("expected a list of public keys in quotes")?;
+    Recipients::parse(&texts).map(|_| Value::Texts(texts))
 }
 
 /// The error does not repeat the text, which may contain a password.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{diagnosis, repairs};
+use super::{backups, diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 use crate::operations::exit::{Code, Failure, counted};
 use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
@@ -11,6 +11,10 @@ use crate::transport::peers::Cause;
 /// Determines the exit code of `status`: the worst condition that the responses show. There
 /// is at least one.
 pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+    backups::add_to(assess_members(answers, asked), answers)
+}
+
+fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     repairs::check_history(answers)?;
     // After `init`, a member stays uninitialised until a leader has reached it.
     let mut waiting = answers.iter().filter(|status| is_uninitialized(status));

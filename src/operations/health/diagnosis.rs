@@ -15,7 +15,7 @@ pub(crate) fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> 
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
-    problem.cause != TIMING && problem.cause != Cause::SerialKey.name()
+    ![TIMING, super::backups::CAUSE, Cause::SerialKey.name()].contains(&problem.cause.as_str())
 }
 
 /// Returns the best explanation of why `node` does not respond, or has no contact with a leader.

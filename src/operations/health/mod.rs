@@ -7,10 +7,12 @@
 //! quorum, so that the nodes of a leaderless cluster are not restarted one by one.
 
 pub(crate) mod assessment;
+pub(crate) mod backups;
 pub(crate) mod diagnosis;
 pub(crate) mod digests;
 mod repairs;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use parking_lot::{Mutex, MutexGuard};
@@ -18,6 +20,7 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::consensus::repair::report::RepairReport;
 use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::operations::backup::schedule::TargetProblems;
 
 /// Process state that readiness depends on, in addition to the node's status.
 #[derive(Debug, Default)]
@@ -28,6 +31,8 @@ pub struct Lifecycle {
     series_of_other_keys: Mutex<Vec<String>>,
     /// Check values of the ledger's keys that this process lacks. A new key has no series yet.
     missing_serial_keys: Mutex<String>,
+    /// They degrade the cluster's health, but leave the node ready.
+    backup_problems: Arc<TargetProblems>,
 }
 
 impl Lifecycle {
@@ -39,6 +44,10 @@ impl Lifecycle {
     /// A graceful shutdown has begun: new requests should go to other nodes.
     pub fn stopping(&self) {
         self.is_stopping.store(true, Relaxed);
+    }
+
+    pub(crate) fn backup_problems(&self) -> Arc<TargetProblems> {
+        self.backup_problems.clone()
     }
 
     pub(crate) fn is_stopping(&self) -> bool {

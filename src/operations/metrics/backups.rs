@@ -1,13 +1,13 @@
-//! Metrics of scheduled backups and of the audit archive. Only a leader updates the timestamps, so
+//! Metrics of scheduled backups and of the audit archive. Only a leader reports the timestamps, so
 //! a cluster's value is their maximum.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::page::{Page, as_f64};
-use crate::operations::backup::schedule::BackupStats;
+use crate::operations::backup::schedule::{BackupStats, TargetProblems};
 
-pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats) -> fmt::Result {
+pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats, problems: &TargetProblems) -> fmt::Result {
     let seconds = |at_ms: &AtomicU64| as_f64(at_ms.load(Ordering::Relaxed)) / 1e3;
     page.gauge(
         "stampede_backup_interval_seconds",
@@ -16,7 +16,7 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats) -> fmt::Result {
     )?;
     page.gauge(
         "stampede_backup_timestamp_seconds",
-        "Unix time of the newest complete backup that this node saw as leader; 0 if there is none",
+        "Unix time of the newest complete backup; 0 unless this node leads and has found that a restore would work",
         seconds(&stats.backup_at_ms),
     )?;
     page.gauge(
@@ -26,8 +26,13 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats) -> fmt::Result {
     )?;
     page.gauge(
         "stampede_backup_archive_timestamp_seconds",
-        "Unix time up to which this node, as leader, has archived every write; 0 if it never has",
+        "Unix time up to which every write is archived; 0 unless this node leads and has found that a restore would work",
         seconds(&stats.archived_at_ms),
+    )?;
+    page.gauge(
+        "stampede_backup_target_problem",
+        "1 while this node has a problem with backup.target, which `stampede health` names",
+        f64::from(u8::from(problems.first().is_some())),
     )?;
     page.counters(
         "stampede_backup_failures",

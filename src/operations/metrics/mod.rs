@@ -172,7 +172,7 @@ impl<O: Observed> Collector for Scrape<O> {
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
         repairs::encode(&mut page, &self.repairs)?;
-        backups::encode(&mut page, &self.metrics.backups)?;
+        backups::encode(&mut page, &self.metrics.backups, &self.metrics.lifecycle.backup_problems())?;
         security::encode(&mut page, &self.metrics.security)?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;

@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
+use crate::operations::backup::encryption::Recipients;
 use crate::operations::backup::location::Location;
-use crate::operations::backup::schedule::{BackupStats, Schedule};
+use crate::operations::backup::schedule::{BackupStats, Schedule, Settings, TargetProblems};
 use crate::operations::backup::target::Target;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
@@ -27,6 +28,7 @@ pub(super) fn start(
     config: &Config,
     admin: &Admin,
     stats: Arc<BackupStats>,
+    problems: Arc<TargetProblems>,
     mut closed: watch::Receiver<bool>,
 ) -> Result<(), Failure> {
     if config.backup.target.is_empty() {
@@ -41,17 +43,26 @@ pub(super) fn start(
     }
     let schedule =
         Schedule { source: admin.backup_source(), location, bytes_per_second: config.backup.max_rate.bytes(), stats };
+    let settings = Settings {
+        recipients: Recipients::parse(&config.backup.recipients).map_err(|problem| {
+            Failure::new(Code::Configuration, format!("backup.recipients: {problem}"), "see docs/operate/backup.md")
+        })?,
+        check_interval: config.backup.check_interval,
+        data_dir: Some(config.node.data_dir.clone()),
+        is_halted: Box::new(|| false),
+        problems,
+    };
     let cannot =
         |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");
     let runtime = tokio::runtime::Builder::new_current_thread().thread_name("backup").enable_all().build().map_err(cannot)?;
     let run = move || {
         runtime.block_on(async {
             tokio::select! {
-                () = schedule.run() => {}
+                () = schedule.run_with(&settings) => {}
                 _ = closed.wait_for(|is_closed| *is_closed) => {}
             }
         });
-        drop(schedule);
+        drop((schedule, settings));
         runtime.shutdown_background();
     };
     std::thread::Builder::new().name("backup".to_owned()).spawn(run).map(drop).map_err(cannot)

@@ -155,6 +155,18 @@ impl Drop for Generation {
     }
 }
 
+/// Moves a checkpoint into `ledger_dir`, which must hold no ledger, as its first generation.
+pub(super) fn adopt(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageError> {
+    create_dir(ledger_dir)?;
+    let dir = Generation::path(ledger_dir, FIRST);
+    std::fs::rename(checkpoint, &dir).map_err(io("move a checkpoint"))?;
+    for name in list_dir(&dir)? {
+        std::fs::File::open(dir.join(name)).and_then(|file| file.sync_all()).map_err(io("sync a checkpoint's file"))?;
+    }
+    sync_dir(&dir)?;
+    replace_file(ledger_dir, CURRENT, format!("{FIRST}\n").as_bytes(), || ())
+}
+
 /// Rejects a database directory that has data files but no `CURRENT`. A new database writes
 /// `CURRENT` before any table or write-ahead log, so such files remain from an old database, which
 /// RocksDB would overwrite.

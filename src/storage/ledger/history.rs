@@ -38,7 +38,7 @@ impl RocksView {
     }
 
     /// Returns one record, or `None` if its entry is not applied yet.
-    pub(super) fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+    pub(crate) fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
         if self.index() < Some(index) {
             return Ok(None);
         }

@@ -7,6 +7,7 @@ use futures_util::stream::BoxStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Admin;
@@ -18,7 +19,7 @@ use crate::proto::admin::{BackupFile, BackupHeader, BackupRange, ReadBackupReque
 use crate::storage::codec::encode_meta;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::ledger::snapshot::backup::{PinnedLedger, TableHashes};
-use crate::storage::{LedgerStore as _, RocksView, StorageError};
+use crate::storage::{AuditHash, LedgerStore as _, RocksView, StorageError};
 use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
@@ -27,6 +28,35 @@ use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::ClusterIdentity;
 use crate::transport::wire::deadline;
 use crate::{clock, limits};
+
+/// Request metadata with log indexes, and response metadata with `index=hash` for each that the
+/// node has. Both are lists with commas.
+const AUDIT_HASHES: &str = "stampede-audit-hashes";
+
+/// Asks a backup call for the audit hashes at `indexes`. An older node ignores it.
+pub(crate) fn ask_for_hashes(request: &mut MetadataMap, indexes: impl Iterator<Item = u64>) {
+    set_list(request, indexes.take(limits::BACKUP_HISTORY_POINTS_MAX).map(|index| index.to_string()));
+}
+
+/// Returns the log indexes and audit hashes in the response to [`ask_for_hashes`].
+pub(crate) fn hashes_in(response: &MetadataMap) -> Vec<(u64, AuditHash)> {
+    let parse = |item: &str| {
+        let (index, hash) = item.split_once('=')?;
+        Some((index.parse().ok()?, AuditHash(hex::decode(hash).ok()?.try_into().ok()?)))
+    };
+    list_in(response).filter_map(parse).collect()
+}
+
+fn set_list(metadata: &mut MetadataMap, items: impl Iterator<Item = String>) {
+    if let Ok(list) = items.collect::<Vec<_>>().join(",").parse() {
+        metadata.insert(AUDIT_HASHES, list);
+    }
+}
+
+fn list_in(metadata: &MetadataMap) -> impl Iterator<Item = &str> {
+    let list = metadata.get(AUDIT_HASHES).and_then(|list| list.to_str().ok()).unwrap_or_default();
+    list.split(',').take(limits::BACKUP_HISTORY_POINTS_MAX)
+}
 
 /// A node as the source of backups and of archived audit records.
 #[derive(Clone)]
@@ -117,6 +147,14 @@ impl BackupSource {
         self.handler.look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, move || view.audit_page(from)).await
     }
 
+    /// Returns the hash of one audit record, or `None` if its entry is not applied.
+    pub(crate) async fn audit_hash(&self, index: u64) -> Result<Option<AuditHash>, Failure> {
+        self.check_not_diverged()?;
+        let view = self.handler.node().ledger().view();
+        let look_up = move || Ok(view.audit_record(index)?.map(|record| AuditHash::of(&record)));
+        self.handler.look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, look_up).await
+    }
+
     async fn on_disk<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
@@ -167,18 +205,25 @@ pub(in crate::transport) struct Backups {
 type Responses = mpsc::Sender<Result<ReadBackupResponse, Status>>;
 
 impl Backups {
-    /// Runs the checks that fail the call itself, so that a client can try another node.
+    /// Runs the checks that fail the call itself, so that a client can try another node. Also
+    /// returns the audit hashes at `indexes`.
     async fn admit(
         &self,
         requests: &mut Streaming<ReadBackupRequest>,
         within: Duration,
-    ) -> Result<OwnedSemaphorePermit, Status> {
+        indexes: Vec<u64>,
+    ) -> Result<(OwnedSemaphorePermit, Vec<String>), Status> {
         let Some(Asked::Open(open)) = next_request(requests, within).await? else {
             return Err(Failure::invalid("open", "must be the first request").status());
         };
         let consistency = if open.stale { Consistency::Stale } else { Consistency::Linearizable };
         self.source.catch_up(consistency, within).await.map_err(|failure| failure.status())?;
-        self.permits.clone().try_acquire_owned().map_err(|_| {
+        let mut hashes = Vec::new();
+        for index in indexes {
+            let hash = self.source.audit_hash(index).await.map_err(|failure| failure.status())?;
+            hashes.extend(hash.map(|hash| format!("{index}={hash}")));
+        }
+        self.permits.clone().try_acquire_owned().map(|permit| (permit, hashes)).map_err(|_| {
             Failure::new(Reason::Overloaded, format!("{} backups are already running", limits::BACKUP_CALLS_MAX)).status()
         })
     }
@@ -193,9 +238,10 @@ impl BackupService for Backups {
         request: Request<Streaming<ReadBackupRequest>>,
     ) -> Result<Response<Self::ReadBackupStream>, Status> {
         let call = self.calls.read_backup.start();
+        let indexes = list_in(request.metadata()).filter_map(|index| index.parse().ok()).collect();
         let (within, mut requests) = (deadline::budget(request.metadata()), request.into_inner());
-        let permit = match self.admit(&mut requests, within).await {
-            Ok(permit) => permit,
+        let (permit, hashes) = match self.admit(&mut requests, within, indexes).await {
+            Ok(admitted) => admitted,
             Err(status) => {
                 call.end(status.code());
                 return Err(status);
@@ -215,7 +261,9 @@ impl BackupService for Backups {
                 let _ = responses.send_timeout(Err(status), limits::STREAMING_READ_TIMEOUT).await;
             }
         });
-        Ok(Response::new(call.until_the_end_of(ReceiverStream::new(stream))))
+        let mut response = Response::new(call.until_the_end_of(ReceiverStream::new(stream)));
+        set_list(response.metadata_mut(), hashes.into_iter());
+        Ok(response)
     }
 }
 

@@ -24,7 +24,7 @@ use crate::storage::codec::{corrupt, decode_meta};
 use crate::storage::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
 use crate::storage::format::format_of;
 use crate::storage::keys;
-use crate::storage::{LedgerMeta, StateDigest, StorageError};
+use crate::storage::{AuditHash, LedgerMeta, StateDigest, StorageError};
 
 /// The facts about one state of the ledger that a backup records.
 #[derive(Debug, Clone, PartialEq)]
@@ -168,4 +168,15 @@ impl OfflineLedger {
     pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
         history::audit_page(&self.0, from)
     }
+
+    /// Returns the hash of one audit record, or `None` beyond the last.
+    pub(crate) fn audit_hash(&self, index: u64) -> Result<Option<AuditHash>, StorageError> {
+        self.0.find(&keys::audit(index), AuditHash::of)
+    }
+}
+
+/// Makes the closed copy in `checkpoint` the ledger of `ledger_dir`, which must be missing or
+/// empty, and on the same volume. Blocks.
+pub(crate) fn adopt_checkpoint(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageError> {
+    generation::adopt(checkpoint, ledger_dir)
 }

@@ -16,6 +16,7 @@ use crate::limits;
 use crate::storage::audit::{AuditRecord, ReplayError, difference};
 use crate::storage::codec::{corrupt, decode_audit_record};
 use crate::storage::files::io;
+use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
 use crate::storage::{
     AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget, RocksLedger, StorageError,
 };
@@ -34,6 +35,12 @@ impl DiskReplay {
             return Err(StorageError::Unusable(format!("{} has a feature level that this program lacks", dir.display())));
         }
         Ok(Self { ledger, dir: dir.to_owned(), page: Page::default(), in_flight: None })
+    }
+
+    /// Like [`Self::open`], but takes over a closed checkpoint as the ledger.
+    pub(super) fn adopt(checkpoint: &Path, dir: &Path) -> Result<Self, StorageError> {
+        adopt_checkpoint(checkpoint, &dir.join("ledger"))?;
+        Self::open(dir)
     }
 
     /// Queues the next record. An error may be that of an earlier one.

@@ -94,6 +94,20 @@ impl Verifier {
         Ok(Self { _scratch: Some(scratch), ..Self::new(store) })
     }
 
+    /// Like [`Self::temporary`], but continues after the state in `checkpoint`, which it takes over.
+    /// The caller must know that a replay leads to that state.
+    pub(crate) fn starting_at(checkpoint: &Path, parent: &Path) -> Result<Self, VerifyError> {
+        let scratch = ScratchDir::create(parent)?;
+        let replay = DiskReplay::adopt(checkpoint, scratch.path())?;
+        let LedgerMeta { applied, audit_head, .. } = replay.ledger.meta();
+        Ok(Self {
+            _scratch: Some(scratch),
+            chain: applied.map_or_else(Chain::from_genesis, |position| Chain::behind(position, audit_head)),
+            last_index: applied.map(|position| position.index),
+            ..Self::new(Store::Disk(replay))
+        })
+    }
+
     /// Continues the replay in the state folder `dir`, or starts one there.
     ///
     /// # Errors

@@ -1,0 +1,25 @@
+//! Backup problems in a node's status, and their effect on the cluster's verdict.
+
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
+
+pub(super) const CAUSE: &str = "backup";
+
+pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
+    let description = format!("backups on node {node_id}: {}", failure.message);
+    Problem { cause: CAUSE.to_owned(), peer_id: node_id, description, next_step: failure.next }
+}
+
+/// Degrades a healthy verdict if a node has a backup problem. A problem of the cluster itself comes
+/// first. The leader's report is preferred, because a follower may see only its consequence.
+pub(super) fn add_to(verdict: Result<(), Failure>, answers: &[GetStatusResponse]) -> Result<(), Failure> {
+    let reports = answers.iter().filter_map(|status| Some((status, status.problems.iter().find(|it| it.cause == CAUSE)?)));
+    let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader) else { return verdict };
+    match verdict {
+        Ok(()) => Err(Failure::new(Code::Degraded, &problem.description, &problem.next_step)),
+        Err(failure) if failure.code == Code::Degraded => {
+            Err(Failure { message: format!("{}; also, {}", failure.message, problem.description), ..failure })
+        }
+        Err(failure) => Err(failure),
+    }
+}
