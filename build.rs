@@ -11,6 +11,7 @@ mod revision;
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
 const FILES: &[&str] = &[
     "stampede/v1/issuance.proto",
+    "stampede/v1/receipts.proto",
     "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/backup.proto",
@@ -18,6 +19,7 @@ const FILES: &[&str] = &[
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/keys.proto",
     "stampede/admin/v1/payments.proto",
+    "stampede/admin/v1/recovery.proto",
     "stampede/admin/v1/support.proto",
     "stampede/raft/v1/raft.proto",
     "stampede/storage/v1/storage.proto",
@@ -54,8 +56,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1");
     // These are rare and large, and would otherwise set the size of every reply.
-    for field in ["payment_reversed", "entry_corrected"] {
+    for field in ["payment_reversed", "entry_corrected", "recovery"] {
         builder = builder.boxed(format!(".stampede.storage.v1.Reply.outcome.{field}"));
+    }
+    for field in ["Command.command.recovery", "RecoveryCommand.command.restore_sale", "RecoveryOutcome.outcome.sold"] {
+        builder = builder.boxed(format!(".stampede.storage.v1.{field}"));
     }
     builder.compile_fds(descriptors)?;
     Ok(())

@@ -6,8 +6,9 @@ mod revision;
 
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.
-const FILES: [&str; 6] = [
+const FILES: [&str; 7] = [
     "stampede/v1/issuance.proto",
+    "stampede/v1/receipts.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/support.proto",

@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = DiskBug::RepairTogether as u8;
+pub const LAST: u8 = RestoreBug::IgnoreArchiveAhead as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,6 +93,43 @@ pub(crate) enum DiskBug {
 }
 
 impl DiskBug {
+    #[inline]
+    pub(crate) fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard of a restore. The numbers continue [`DiskBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum RestoreBug {
+    /// Issues serials that its lease does not cover.
+    IssueAboveCeiling = 32,
+    /// Puts an order's own serial on a document, although it was sold before the restore.
+    ReuseUnconfirmedStamps = 33,
+    /// Lets a buyer void an order while the recovery is open.
+    VoidUnconfirmedStamps = 34,
+    /// Offers and settles refunds while the recovery is open.
+    SettleWhileOpen = 35,
+    /// Leaves a payment that arrived ahead of its lost order as a refund.
+    RefundEarlyPayment = 36,
+    /// Acknowledges the receipt of a stamping, but does not put it back.
+    IgnoreReceipts = 37,
+    /// Restores without marking the target.
+    RestoreLeavesNoMark = 38,
+    /// Restores as if the target had no mark of an earlier restore.
+    IgnoreEarlierRestore = 39,
+    /// Restores although members of the old cluster answer.
+    IgnoreLiveMembers = 40,
+    /// Continues above the last surviving record, not above the ceiling.
+    RestoreBelowCeiling = 41,
+    /// Goes on issuing, and takes the lease back, after a restore has marked its target.
+    IgnoreRestoreMark = 42,
+    /// Goes on issuing although the archive knows more than it does.
+    IgnoreArchiveAhead = 43,
+}
+
+impl RestoreBug {
     #[inline]
     pub(crate) fn is_active(self) -> bool {
         is(self as u8)

@@ -7,6 +7,7 @@ use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::payment::{CorrectionReason, PaymentDetails, ReversalKind, ReversedAmount};
 use super::policy::PolicyTerms;
+use super::recovery::RecoveryCommand;
 use super::series::{KeyCheck, SeriesTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,6 +98,8 @@ pub enum Command {
     },
     /// A command for a drill's ledger. Build it with [`Self::in_drill`].
     Drill(Box<(DrillId, Self)>),
+    /// A step of the recovery after a restore, or a change of the serial leases.
+    Recovery(Box<RecoveryCommand>),
 }
 
 impl Command {
@@ -151,6 +154,8 @@ impl Command {
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
+            Self::Recovery(_) => FeatureLevel::TWO,
+            Self::Attributed(attributed) if matches!(attributed.1, Self::Recovery(_)) => FeatureLevel::TWO,
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
             Self::RecordRestore { .. }
             | Self::SkipSerials { .. }
@@ -179,6 +184,9 @@ impl Command {
         match self {
             Self::Attributed(attributed) => attributed.1.is_confirmation(),
             Self::Drill(drill) => drill.1.is_confirmation(),
+            Self::Recovery(command) => {
+                !matches!(**command, RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_))
+            }
             Self::RecordPayment { .. }
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
@@ -210,6 +218,15 @@ impl Caller {
             (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
                 self.sees_account(account)
             }
+            (Role::Portal | Role::Clerk | Role::Operator, Command::Recovery(command)) => match &**command {
+                RecoveryCommand::RestoreSale(sale) if self.role == Role::Portal => {
+                    sale.account.as_ref().is_none_or(|account| self.sees_account(account))
+                }
+                RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_) => self.role != Role::Operator,
+                RecoveryCommand::Finish | RecoveryCommand::RecordLostPayout { .. } => self.role == Role::Clerk,
+                RecoveryCommand::Resume | RecoveryCommand::SetLeases(_) => self.role == Role::Operator,
+                RecoveryCommand::Begin(_) | RecoveryCommand::ReapplyPayment { .. } => false,
+            },
             (
                 Role::Gateway,
                 Command::RecordPayment { payment, .. }

@@ -7,6 +7,7 @@ use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, 
 use super::order::Order;
 use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
 use super::policy::Policy;
+use super::recovery::RecoveryOutcome;
 use super::refund::Refund;
 use super::series::{SerialGap, Series};
 use super::stamping::Stamping;
@@ -14,6 +15,7 @@ use super::totals::Totals;
 
 /// A record's new value, or its removal. Storage derives its indexes from these.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every command changes the totals; a box would cost each an allocation")]
 pub enum Change {
     Series(Series),
     Order(Order),
@@ -109,6 +111,7 @@ pub enum Outcome {
         series: SeriesCode,
         number: StampNumber,
     },
+    Recovery(Box<RecoveryOutcome>),
 }
 
 /// The values of [`Refusal::may_pass`].
@@ -173,6 +176,10 @@ refusals! {
     LevelTooLow "LEVEL_TOO_LOW" TEMPORARY
         "the command needs a higher feature level: upgrade every node, then run `stampede upgrade finalize`";
     NotPermitted "NOT_PERMITTED" PERMANENT "the caller's role does not allow this command";
+    Rehearsal "REHEARSAL" PERMANENT "this cluster is a rehearsal of a restore, and never sells, stamps or pays out";
+    TrafficHeld "TRAFFIC_HELD" TEMPORARY "the cluster was restored, and holds traffic until `stampede recover resume`";
+    NotRestored "NOT_RESTORED" PERMANENT "the cluster was not restored, so it has no recovery";
+    LeaseStale "LEASE_STALE" PERMANENT "the serial leases have changed meanwhile";
     SeriesReused { field } "SERIES_REUSED" PERMANENT "the series exists with a different {field}";
     OrderIdReused { field } "ORDER_ID_REUSED" PERMANENT "the order exists with a different {field}";
     PaymentIdReused { field } "PAYMENT_ID_REUSED" PERMANENT "the payment exists with a different {field}";
@@ -185,8 +192,10 @@ refusals! {
     FloorRequired "FLOOR_REQUIRED" PERMANENT
         "the cluster was restored, and the lost history may have issued this series: give a floor above every number that it \
          issued, or the first number if this code is new";
+    NewKeyRequired "NEW_KEY_REQUIRED" TEMPORARY
+        "another restore of this history may have sold any series: add a serial key with `stampede serial-key rotate` first";
     SeriesUnknown "SERIES_UNKNOWN" TEMPORARY "no such series";
-    StockExhausted "STOCK_EXHAUSTED" TEMPORARY "the series has too few free stamps";
+    StockExhausted "STOCK_EXHAUSTED" TEMPORARY "the series has too few free stamps: it is sold out, or a restore has sealed it";
     OrderUnknown "ORDER_UNKNOWN" TEMPORARY "no such order";
     RefundUnknown "REFUND_UNKNOWN" TEMPORARY "no refund is due for this payment";
     OrderNotIssued "ORDER_NOT_ISSUED" TEMPORARY "the order is not paid, so it has no stamps";
@@ -196,6 +205,10 @@ refusals! {
     OrderStamped "ORDER_STAMPED" PERMANENT "some of the order's stamps are already used on documents";
     OrderExhausted "ORDER_EXHAUSTED" PERMANENT "all of the order's valid stamps are already used on documents";
     BalanceExhausted "BALANCE_EXHAUSTED" TEMPORARY "the account has no unused stamp";
+    NoReplacement "NO_REPLACEMENT" TEMPORARY
+        "the stamp was sold before a restore and needs a new serial, but no series of its face value has one: open a series";
+    RecoveryOpen "RECOVERY_OPEN" TEMPORARY
+        "the history that a restore lost may have used or paid this: it is held until `stampede recover finish`";
     VoidWindowClosed "VOID_WINDOW_CLOSED" TEMPORARY "the window for voiding the order has closed";
     RefundAmountWrong "REFUND_AMOUNT_WRONG" PERMANENT "the amount differs from the refund due for this payment";
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" TEMPORARY "the version must be one higher than that of the policy in force";
@@ -205,6 +218,9 @@ refusals! {
     RefundSettled "REFUND_SETTLED" TEMPORARY "the payment's refund is settled: correct the settlement first";
     ReversalTooLarge "REVERSAL_TOO_LARGE" PERMANENT "the payment has less left to reverse";
     ReversalsFull "REVERSALS_FULL" PERMANENT "the payment has too many partial reversals: only the rest can be reversed";
+    ReceiptConflict "RECEIPT_CONFLICT" TEMPORARY
+        "the ledger contradicts this genuine receipt, so a serial may have been issued twice: keep it, and notify the operator";
+    LeaseExhausted "LEASE_EXHAUSTED" TEMPORARY "the series has reached its serial lease, which the leader extends in the backup target";
 }
 
 impl std::error::Error for Refusal {}

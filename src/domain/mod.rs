@@ -26,6 +26,9 @@
 //!   allowed. The money that is not refunded is *held*.
 //! - **gap**: serial numbers that the history lost in a [restore] may have issued. They are never
 //!   issued again. A series whose gap reaches its end is *sealed*.
+//! - **unconfirmed** stamp: one that was sold before a restore, and so may be on a lost document. Its
+//!   first use gets a **replacement** serial.
+//! - **ceiling**: with serial leases, the number below which a series may issue.
 //! - **place**: the position of a command in the log, which totally orders all commands
 //!   ([`Place`]).
 //!
@@ -34,16 +37,17 @@
 //! property tests. The simulation checks them on every replica, at short intervals and at the end,
 //! and checks state transitions at every entry.
 //!
-//! - A serial number only ever belongs to one order, and none in a gap belongs to any.
-//! - capacity = issued + voided + gaps + reserved + free, for every series. Only a gap can leave
-//!   fewer stamps than are reserved.
+//! - A serial number only ever belongs to one order. One in a gap belongs to none, unless a receipt
+//!   has put it back.
+//! - capacity = issued + voided + replacements + gaps - put back + reserved + free, for every series.
+//!   Only a gap can leave fewer stamps than are reserved.
 //! - received + lost = issued value + fees + held + refund due + refunded + reversed, at every log
 //!   index. A payment never has both valid stamps and a refund.
 //! - A recorded payment only gains reversals, and a refund is only paid. Only a correction undoes
 //!   either, and a correction never changes.
 //! - An order makes only these transitions: `AwaitingPayment → Issued | Cancelled | Expired`,
 //!   `Expired → Issued`, `Issued → Voided`.
-//! - A stamp is only ever on one document, and a document has at most one stamp from each order.
+//! - A stamp is only ever on one document, and a document uses at most one stamp of each order.
 
 // `tests/tidy.rs` bans the float types by name. This lint catches floats whose type is inferred.
 #![deny(clippy::float_arithmetic)]
@@ -60,6 +64,7 @@ pub mod names;
 pub mod order;
 pub mod payment;
 pub mod policy;
+pub(crate) mod recovery;
 pub mod refund;
 pub mod restore;
 pub mod serial_code;

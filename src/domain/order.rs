@@ -37,7 +37,7 @@ pub enum OrderState {
     Issued {
         issue: Issue,
         /// Stamps put on documents so far, in the order of their numbers: the next one is
-        /// `issue.first + stamped`.
+        /// `issue.first + stamped`. After a restore, other serials may stand in for them.
         stamped: u32,
     },
     Cancelled {
@@ -89,6 +89,11 @@ impl Order {
     #[must_use]
     pub fn serials(&self) -> Option<SerialRange> {
         self.issue().map(|issue| SerialRange { series: self.series, first: issue.first, quantity: self.quantity })
+    }
+
+    /// Whether the serial is in its own range.
+    pub(crate) fn holds(&self, series: SeriesCode, number: StampNumber) -> bool {
+        self.serials().is_some_and(|serials| serials.contains(series, number))
     }
 
     /// Stamps put on documents.

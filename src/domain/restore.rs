@@ -10,6 +10,7 @@ use super::command::Command;
 use super::decision::Outcome;
 use super::names::{SeriesCode, StampNumber};
 use super::payment::PaymentOutcome;
+use super::recovery::{RecoveryCommand, RecoveryOutcome, SaleEffects};
 use super::series::{KeyCheck, SerialGap, Series, SeriesTerms};
 use super::totals::Totals;
 
@@ -42,6 +43,17 @@ impl Discarded {
             (_, Outcome::PaymentRecorded(PaymentOutcome::Applied(range))) => {
                 (range.series, range.first.get() + u64::from(range.quantity.get()))
             }
+            // A stamping may have taken a replacement serial.
+            (_, Outcome::DocumentStamped { series, number } | Outcome::StampedFromAccount { series, number, .. }) => {
+                (*series, number.get() + 1)
+            }
+            (Command::Recovery(command), Outcome::Recovery(outcome)) => match (&**command, &**outcome) {
+                (_, RecoveryOutcome::Sold(SaleEffects { recorded: Some((.., PaymentOutcome::Applied(range))), .. })) => {
+                    (range.series, range.first.get() + u64::from(range.quantity.get()))
+                }
+                (RecoveryCommand::RestoreStamping(stamping), _) => (stamping.series, stamping.number.get() + 1),
+                _ => return,
+            },
             (Command::RotateSerialKey { to, .. }, Outcome::SerialKeyRotated) => return self.keys.push(*to),
             _ => return,
         };
@@ -151,6 +163,6 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
 pub fn is_in_gap(totals: &Totals, series: Option<&Series>, number: StampNumber) -> bool {
     let number = number.get();
     let is_known = series.is_some_and(|series| (series.first_number.get()..series.end_number()).contains(&number));
-    let is_skipped = series.is_some_and(|series| series.gaps.iter().any(|gap| (gap.first..gap.end).contains(&number)));
+    let is_skipped = series.is_some_and(|series| series.is_skipped(number));
     is_skipped || (totals.is_restored() && !is_known)
 }

@@ -1,6 +1,7 @@
 //! Series: ranges of serial numbers with one face value. Numbers are issued in order, each once.
 
 use super::names::{InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range};
+use super::recovery::SeriesRecovery;
 use crate::limits;
 
 /// Fingerprint of the serial key of a series, which does not reveal the key. Two nodes with
@@ -27,6 +28,7 @@ pub struct Series {
     pub opened: Place,
     /// In ascending order, and none is empty.
     pub gaps: Vec<SerialGap>,
+    pub recovery: SeriesRecovery,
 }
 
 /// Serial numbers that a lost history may have issued, and that are therefore never issued again.
@@ -54,6 +56,7 @@ impl Series {
             reserved: 0,
             opened,
             gaps: Vec::new(),
+            recovery: SeriesRecovery { ceiling: 0, replacements: 0, restored: 0 },
         }
     }
 
@@ -78,7 +81,12 @@ impl Series {
     /// The number of the next stamp, or [`Self::end_number`] if none is left.
     #[must_use]
     pub fn next_number(&self) -> u64 {
-        self.first_number.get() + self.given_out() + self.skipped()
+        self.first_number.get() + self.given_out() + self.skipped() + self.recovery.replacements - self.recovery.restored
+    }
+
+    /// Whether the number is in a gap.
+    pub(crate) fn is_skipped(&self, number: u64) -> bool {
+        self.gaps.iter().any(|gap| (gap.first..gap.end).contains(&number))
     }
 
     /// The number after the last one of the series.
@@ -126,6 +134,32 @@ impl Series {
         SerialRange { series: self.code, first, quantity }
     }
 
+    /// Gives an order the serials that a lost history issued to it. The caller has seen that no
+    /// other has them.
+    pub(super) fn restore(&mut self, serials: SerialRange) {
+        let quantity = u64::from(serials.quantity.get());
+        self.seal_if_reached(serials.first.get() + quantity - 1);
+        self.issued += quantity;
+        self.recovery.restored += quantity;
+    }
+
+    /// Seals the series if it would still issue a number that a lost history has issued. The floor
+    /// of the restore was then wrong, and nothing shows how far that history went.
+    pub(super) fn seal_if_reached(&mut self, number: u64) -> bool {
+        let is_reached = number >= self.next_number();
+        if is_reached {
+            self.skip_to(self.end_number());
+        }
+        is_reached
+    }
+
+    /// Takes the next free serial for a document. The caller has seen that there is one.
+    pub(super) fn issue_replacement(&mut self) -> StampNumber {
+        let number = StampNumber::new(self.next_number()).expect("SeriesTerms ensures that the last number is valid");
+        self.recovery.replacements += 1;
+        number
+    }
+
     /// The stamps of an order are void. They are not free again: their numbers were seen.
     pub(super) fn void(&mut self, stamps: u32) {
         self.issued -= u64::from(stamps);
@@ -142,6 +176,10 @@ pub struct SerialRange {
 }
 
 impl SerialRange {
+    pub(crate) fn one(series: SeriesCode, number: StampNumber) -> Self {
+        Self { series, first: number, quantity: Quantity::new(1).expect("the smallest quantity") }
+    }
+
     pub fn numbers(&self) -> impl Iterator<Item = u64> + use<> {
         let first = self.first.get();
         first..first + u64::from(self.quantity.get())

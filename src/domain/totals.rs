@@ -7,6 +7,7 @@
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
 use super::payment::{Balance, Payment, PaymentOutcome};
+use super::recovery::Recovery;
 use super::refund::Refund;
 use super::serial_keys::KeyRotation;
 
@@ -52,6 +53,7 @@ pub struct Totals {
     pub lost: Rupiah,
     pub reversals: u64,
     pub corrections: u64,
+    pub recovery: Recovery,
 }
 
 /// Recorded payments by what became of them. All but the applied ones fell due, whether they are

@@ -62,3 +62,6 @@ pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
 pub const PARTIAL_REVERSALS_MAX: usize = 16;
 /// Bytes in the reason for a correction: a sentence or two.
 pub const CORRECTION_REASON_BYTES_MAX: usize = 200;
+/// Serials that receipts can add to one stamping: one for each lost history that stamped the same
+/// document from the same order.
+pub(crate) const OTHER_SERIALS_MAX: usize = 3;

@@ -10,6 +10,7 @@ mod money;
 mod money_properties;
 mod precedence;
 mod properties;
+mod recovery;
 mod restore;
 mod serial_code;
 mod support;

@@ -9,6 +9,7 @@ use crate::support::{quantity, series_code, stamp};
 const PUBLIC: &str = include_str!("../../proto/stampede/v1/issuance.proto");
 const OPERATORS: &str = include_str!("../../proto/stampede/admin/v1/admin.proto");
 const PAYMENTS: &str = include_str!("../../proto/stampede/admin/v1/payments.proto");
+const RECEIPTS: &str = include_str!("../../proto/stampede/v1/receipts.proto");
 const STORED: &str = include_str!("../../proto/stampede/storage/v1/storage.proto");
 
 /// All of them, in the order of the enum.
@@ -17,6 +18,10 @@ fn refusals() -> Vec<Refusal> {
     let all = vec![
         Refusal::LevelTooLow,
         Refusal::NotPermitted,
+        Refusal::Rehearsal,
+        Refusal::TrafficHeld,
+        Refusal::NotRestored,
+        Refusal::LeaseStale,
         Refusal::SeriesReused { field },
         Refusal::OrderIdReused { field },
         Refusal::PaymentIdReused { field },
@@ -27,6 +32,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::SerialKeyReused,
         Refusal::OtherSerialKey,
         Refusal::FloorRequired,
+        Refusal::NewKeyRequired,
         Refusal::SeriesUnknown,
         Refusal::StockExhausted,
         Refusal::OrderUnknown,
@@ -38,6 +44,8 @@ fn refusals() -> Vec<Refusal> {
         Refusal::OrderStamped,
         Refusal::OrderExhausted,
         Refusal::BalanceExhausted,
+        Refusal::NoReplacement,
+        Refusal::RecoveryOpen,
         Refusal::VoidWindowClosed,
         Refusal::RefundAmountWrong,
         Refusal::PolicyVersionSkipped,
@@ -47,6 +55,8 @@ fn refusals() -> Vec<Refusal> {
         Refusal::RefundSettled,
         Refusal::ReversalTooLarge,
         Refusal::ReversalsFull,
+        Refusal::ReceiptConflict,
+        Refusal::LeaseExhausted,
     ];
     assert!(all.is_sorted(), "not the order of the enum");
     // A new refusal does not compile here until it stands above too.
@@ -62,6 +72,9 @@ fn refusals() -> Vec<Refusal> {
             Refusal::ReversalReused { .. } | Refusal::CorrectionReused { .. } | Refusal::PaymentUnknown => {}
             Refusal::EntryUnknown | Refusal::PaymentReversed | Refusal::RefundSettled => {}
             Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::BalanceExhausted => {}
+            Refusal::Rehearsal | Refusal::TrafficHeld | Refusal::NotRestored | Refusal::LeaseStale => {}
+            Refusal::NewKeyRequired | Refusal::NoReplacement | Refusal::RecoveryOpen => {}
+            Refusal::ReceiptConflict | Refusal::LeaseExhausted => {}
         }
     }
     all
@@ -110,19 +123,22 @@ fn protos_list_refusals_in_precedence_order() {
     // The other methods of the operators are no commands: the ledger refuses none of them.
     let commands = ["OpenSeries", "RotateSerialKey", "SetPolicy", "SettleRefund"];
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
-    let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).chain(methods(PAYMENTS)).collect();
+    let methods: Vec<_> =
+        methods(PUBLIC).into_iter().chain(of_operators).chain(methods(PAYMENTS)).chain(methods(RECEIPTS)).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
-    // The level and the role are checked for every command alike, so a file's header documents
-    // them.
-    assert!(OPERATORS.contains(Refusal::LevelTooLow.reason()) && PUBLIC.contains(Refusal::NotPermitted.reason()));
-    for refusal in refusals().into_iter().filter(|refusal| *refusal > Refusal::NotPermitted) {
+    // The level, the role, a hold and the lease concern many commands alike, so a file's header
+    // documents them.
+    let (general, specific): (Vec<_>, Vec<_>) =
+        refusals().into_iter().partition(|refusal| *refusal <= Refusal::LeaseStale || *refusal == Refusal::LeaseExhausted);
+    assert!(general.iter().all(|refusal| [OPERATORS, PUBLIC].iter().any(|proto| proto.contains(refusal.reason()))));
+    for refusal in specific {
         let is_documented = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
         assert!(is_documented, "no method documents {}", refusal.reason());
     }
     // The comments were found at all.
     let of = |name| methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice());
     assert_eq!(of("PlaceOrder"), Some(["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"].as_slice()));
-    assert_eq!(of("OpenSeries"), Some(["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED"].as_slice()));
+    assert_eq!(of("OpenSeries"), Some(["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"].as_slice()));
     assert_eq!(of("GetPayment"), Some([].as_slice()));
 }
 

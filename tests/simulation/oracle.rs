@@ -66,6 +66,7 @@ impl Id {
             Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
             Command::ExpireOrders { .. }
             | Command::Drill(_)
+            | Command::Recovery(_)
             | Command::RecordRestore { .. }
             | Command::SkipSerials { .. }
             | Command::RotateSerialKey { .. } => None,
@@ -459,6 +460,7 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         | Command::SkipSerials { .. }
         | Command::RotateSerialKey { .. } => Ok(true),
         Command::Attributed(_) | Command::Drill(_) => unreachable!("the simulation's clients are anonymous and real"),
+        Command::Recovery(_) => unreachable!("the simulation has no backup target"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }

@@ -2,6 +2,7 @@
 //! remain readable, and bytes that an older program could misread need a new feature level.
 
 mod level_one;
+mod level_two;
 
 use std::fmt::Write;
 
@@ -42,6 +43,7 @@ fn series() -> Series {
         reserved: 2,
         opened: place(4),
         gaps: Vec::new(),
+        recovery: Default::default(),
     }
 }
 
@@ -170,6 +172,7 @@ fn stamping() -> Stamping {
         number: StampNumber::new(1_040).unwrap(),
         place: place(14),
         at: LedgerTime(1_725_000_002_000),
+        recovery: Default::default(),
     }
 }
 
@@ -333,6 +336,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.push(("digest of the series and an audit head", digest.to_bytes().to_vec()));
     all.extend(files());
     all.extend(level_one::encodings());
+    all.extend(level_two::encodings());
     all
 }
 

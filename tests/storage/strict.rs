@@ -55,8 +55,7 @@ fn series() -> proto::SeriesRecord {
         issued: 0,
         reserved: 0,
         opened: place(),
-        voided: 0,
-        gaps: Vec::new(),
+        ..Default::default()
     }
 }
 
@@ -113,9 +112,8 @@ fn stamping() -> proto::StampingRecord {
         order_id: order_id(),
         document_sha256: vec![7; 32].into(),
         series_code: "A24".into(),
-        number: 0,
         place: place(),
-        at_ms: 0,
+        ..Default::default()
     }
 }
 

@@ -135,6 +135,7 @@ fn series_code() -> SeriesCode {
 fn opened_with(key_check: KeyCheck) -> ScriptedView {
     let series = Series {
         gaps: Vec::new(),
+        recovery: Default::default(),
         code: series_code(),
         first_number: StampNumber::new(1).unwrap(),
         capacity: limits::SERIES_CAPACITY_MAX,

@@ -263,7 +263,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::OpenSeries(open) => wire::open_series(&open)?,
         // No drill rotates the serial key, stamps without naming an order, or shares the real
         // ledger's log with another drill. A live drill never sees the commands of real customers.
-        Command::RotateSerialKey(_) | Command::StampFromAccount(_) | Command::Drill(_) => return None,
+        Command::RotateSerialKey(_) | Command::StampFromAccount(_) | Command::Drill(_) | Command::Recovery(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

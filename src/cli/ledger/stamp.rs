@@ -163,9 +163,9 @@ async fn apply(global: &Global, source: Source, document: Sha256Digest) -> Resul
         Source::Order(id) => {
             let message = StampDocumentRequest { order_id: id.to_string(), document_sha256 };
             let call = call(id.to_string());
-            let StampDocumentResponse { receipt, series_code, number, code } =
+            let StampDocumentResponse { receipt, series_code, number, code, recovery_receipt } =
                 servers.send(&call, Client::stamp_document, &message).await?;
-            StampFromAccountResponse { receipt, order_id: message.order_id, series_code, number, code }
+            StampFromAccountResponse { receipt, order_id: message.order_id, series_code, number, code, recovery_receipt }
         }
         Source::Account(account_id) => {
             let call = call(format!("--account {account_id}"));

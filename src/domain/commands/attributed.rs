@@ -5,15 +5,21 @@ use crate::domain::caller::{Caller, Role};
 use crate::domain::command::Command;
 use crate::domain::decision::Refusal;
 use crate::domain::ledger::LedgerView;
+use crate::domain::recovery::RecoveryCommand;
 
 pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Command) -> Result<Option<Refusal>, V::Error> {
     if !caller.may_give(command) {
         return Ok(Some(Refusal::NotPermitted));
     }
-    let (Role::Portal, Command::CancelOrder { order } | Command::VoidOrder { order } | Command::StampDocument { order, .. }) =
-        (caller.role, command)
-    else {
-        return Ok(None);
+    let order = match command {
+        _ if caller.role != Role::Portal => return Ok(None),
+        Command::CancelOrder { order } | Command::VoidOrder { order } | Command::StampDocument { order, .. } => order,
+        Command::Recovery(command) => match &**command {
+            RecoveryCommand::RestoreSale(sale) => &sale.order,
+            RecoveryCommand::RestoreStamping(stamping) => &stamping.order,
+            _ => return Ok(None),
+        },
+        _ => return Ok(None),
     };
     // To a portal, the order of another one does not exist.
     Ok(view.order(*order)?.filter(|order| !caller.sees_account(&order.account)).map(|_| Refusal::OrderUnknown))

@@ -19,6 +19,7 @@ mod paid_records;
 mod place_order;
 mod record_payment;
 mod record_restore;
+mod recovery;
 mod reverse_payment;
 mod rotate_serial_key;
 mod set_policy;
@@ -27,6 +28,8 @@ mod skip_serials;
 mod stamp_document;
 mod stamp_from_account;
 mod void_order;
+
+use record_payment::Report;
 
 use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
@@ -65,16 +68,23 @@ pub fn apply_at_level<V: LedgerView>(
     if step.level < command.level() {
         return Ok(Decision::refused(place, Refusal::LevelTooLow));
     }
+    if step.level >= FeatureLevel::TWO
+        && let Some(refusal) = recovery::refusal(view, command)?
+    {
+        return Ok(Decision::refused(place, refusal));
+    }
     match command {
         Command::OpenSeries(terms) => open_series::decide(view, step, terms),
         Command::PlaceOrder { order, account, series, quantity } => {
             place_order::decide(view, step, *order, account, *series, *quantity)
         }
-        Command::RecordPayment { payment, order, amount } => {
-            record_payment::decide(view, step, payment, *order, *amount, &PaymentDetails::default())
-        }
+        Command::RecordPayment { payment, order, amount } => record_payment::decide(
+            view,
+            step,
+            &Report { name: payment, order: *order, amount: *amount, details: &PaymentDetails::default() },
+        ),
         Command::RecordDetailedPayment { payment, order, amount, details } => {
-            record_payment::decide(view, step, payment, *order, *amount, details)
+            record_payment::decide(view, step, &Report { name: payment, order: *order, amount: *amount, details })
         }
         Command::ReversePayment { payment, reference, kind, amount } => {
             reverse_payment::decide(view, step, payment, reference, *kind, *amount)
@@ -96,6 +106,7 @@ pub fn apply_at_level<V: LedgerView>(
         },
         Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
+        Command::Recovery(command) => recovery::decide(view, step, command),
     }
 }
 

@@ -8,6 +8,7 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::serial_keys;
 use crate::domain::series::{Series, SeriesTerms};
+use crate::domain::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -> Result<Decision, V::Error> {
     if let Some(opened) = view.series(terms.code())? {
@@ -20,12 +21,28 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -
         return Ok(Decision::refused(step.place, Refusal::OtherSerialKey));
     }
     let mut series = Series::opened(terms, step.place);
+    let totals = view.totals()?;
+    let recovery = &totals.recovery;
     match terms.floor() {
         Some(floor) => _ = series.skip_to(floor),
-        None if view.totals()?.is_restored() => return Ok(Decision::refused(step.place, Refusal::FloorRequired)),
+        None if totals.is_restored() && !recovery.terms.knows_all_series => {
+            return Ok(Decision::refused(step.place, Refusal::FloorRequired));
+        }
         None => {}
     }
+    // A later restore opens the lost series before its recovery begins. And without a series, there is
+    // no key to replace.
+    let is_restoring = totals.restored_at_index > recovery.began_at_index;
+    if awaits_new_key(&totals) && !is_restoring && view.first_series()?.is_some() {
+        return Ok(Decision::refused(step.place, Refusal::NewKeyRequired));
+    }
     Ok(Decision::done(step.place, Outcome::SeriesOpened, vec![Change::Series(series)]))
+}
+
+/// Whether the latest restore asked for a new serial key, and has not got one yet.
+pub(super) fn awaits_new_key(totals: &Totals) -> bool {
+    let is_old = |rotation: &serial_keys::KeyRotation| rotation.place.log_index < totals.recovery.began_at_index;
+    totals.recovery.terms.needs_new_key && totals.key_rotations.last().is_none_or(is_old)
 }
 
 fn first_difference(opened: &Series, terms: &SeriesTerms) -> Option<&'static str> {

@@ -27,6 +27,11 @@ pub(super) fn decide<V: LedgerView>(
     if series.free() < u64::from(quantity.get()) {
         return Ok(Decision::refused(step.place, Refusal::StockExhausted));
     }
+    let mut totals = view.totals()?;
+    // Reserved stamps are covered too, so that a lease never keeps a buyer who has paid waiting.
+    if !totals.recovery.lease_covers(&series, series.reserved + u64::from(quantity.get())) {
+        return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
+    }
 
     series.reserve(quantity);
     assert!(series.reserved <= series.remaining(), "a new reservation is covered by stock");
@@ -42,7 +47,6 @@ pub(super) fn decide<V: LedgerView>(
         state: OrderState::AwaitingPayment,
         revoked: None,
     };
-    let mut totals = view.totals()?;
     totals.count_order(None, &order);
     let outcome = placed_outcome(&order);
     Ok(Decision::done(step.place, outcome, vec![Change::Series(series), Change::Order(order), Change::Totals(totals)]))

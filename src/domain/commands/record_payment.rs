@@ -13,23 +13,38 @@ use crate::domain::level::FeatureLevel;
 use crate::domain::names::{OrderId, PaymentId, PaymentName, Rupiah};
 use crate::domain::order::{Issue, Order, OrderState};
 use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome};
+use crate::domain::recovery::Recovery;
 use crate::domain::refund::{Refund, RefundReason};
-use crate::domain::series::Series;
+use crate::domain::series::{SerialRange, Series};
 
-pub(super) fn decide<V: LedgerView>(
-    view: &V,
-    step: Step,
-    name: &PaymentName,
-    order: OrderId,
-    amount: Rupiah,
-    details: &PaymentDetails,
-) -> Result<Decision, V::Error> {
-    if let Some(recorded) = find_recorded(view, step, name, order, details)? {
-        return Ok(match first_difference(&recorded, order, amount, details.fee) {
+/// A payment as its gateway reports it.
+#[derive(Clone, Copy)]
+pub(super) struct Report<'a> {
+    pub(super) name: &'a PaymentName,
+    pub(super) order: OrderId,
+    pub(super) amount: Rupiah,
+    pub(super) details: &'a PaymentDetails,
+}
+
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, report: &Report<'_>) -> Result<Decision, V::Error> {
+    if let Some(recorded) = find_recorded(view, step, report)? {
+        return Ok(match first_difference(&recorded, report.order, report.amount, report.details.fee) {
             Some(field) => Decision::refused(step.place, Refusal::PaymentIdReused { field }),
             None => Decision::replayed(recorded.recorded, Outcome::PaymentRecorded(recorded.outcome)),
         });
     }
+    record_new(view, step, report, None)
+}
+
+/// Records a payment that the ledger lacks. If it issues its order, the order gets the serials that
+/// it had in a `lost` history, or else new ones.
+pub(super) fn record_new<V: LedgerView>(
+    view: &V,
+    step: Step,
+    report: &Report<'_>,
+    lost: Option<SerialRange>,
+) -> Result<Decision, V::Error> {
+    let Report { name, order, amount, details } = *report;
     // Planted bug 9: each node's own clock decides.
     #[cfg(feature = "planted-bugs")]
     let now = if crate::planted::Bug::LocalClockInApply.is_active() { crate::clock::unix_ms() } else { step.now.0 };
@@ -38,13 +53,16 @@ pub(super) fn decide<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(4);
-    let outcome = match classify(view, order, amount.minus(details.fee))? {
+    let outcome = match classify(view, &totals.recovery, order, amount.minus(details.fee), lost.is_some())? {
+        Verdict::AwaitLease => return Ok(Decision::refused(step.place, Refusal::LeaseExhausted)),
         Verdict::RefundDue(reason) => reason,
         Verdict::Issue { mut order, mut series } => {
             assert!(order.issue().is_none(), "an order is issued once");
             assert!(amount.minus(details.fee) == order.amount, "stamps are issued only for their exact price");
-            assert!(series.remaining() >= u64::from(order.quantity.get()), "stamps are issued from within their series");
-            let serials = series.issue(order.quantity);
+            let serials = lost.inspect(|serials| series.restore(*serials)).unwrap_or_else(|| {
+                assert!(series.remaining() >= u64::from(order.quantity.get()), "stamps are issued from within their series");
+                series.issue(order.quantity)
+            });
             let issue = Issue { first: serials.first, paid_by: name.clone(), place: step.place, at: step.now };
             let issued = OrderState::Issued { issue, stamped: 0 };
             let before = std::mem::replace(&mut order.state, issued);
@@ -78,13 +96,8 @@ pub(super) fn decide<V: LedgerView>(
 }
 
 /// Returns the payment that this request reports again, perhaps under another id.
-fn find_recorded<V: LedgerView>(
-    view: &V,
-    step: Step,
-    name: &PaymentName,
-    order: OrderId,
-    details: &PaymentDetails,
-) -> Result<Option<Payment>, V::Error> {
+pub(super) fn find_recorded<V: LedgerView>(view: &V, step: Step, report: &Report<'_>) -> Result<Option<Payment>, V::Error> {
+    let Report { name, order, details, .. } = *report;
     if let Some(recorded) = find_payment(view, step, name)? {
         return Ok(Some(recorded));
     }
@@ -132,10 +145,18 @@ enum Verdict {
         series: Series,
     },
     RefundDue(PaymentOutcome),
+    /// It has them only above its ceiling. That is no reason for a refund, so the gateway retries.
+    AwaitLease,
 }
 
 /// The reasons in the order of [`PaymentOutcome`]: the first that applies is recorded.
-fn classify<V: LedgerView>(view: &V, order: OrderId, price: Rupiah) -> Result<Verdict, V::Error> {
+fn classify<V: LedgerView>(
+    view: &V,
+    recovery: &Recovery,
+    order: OrderId,
+    price: Rupiah,
+    has_serials: bool,
+) -> Result<Verdict, V::Error> {
     let Some(order) = view.order(order)? else {
         return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
     };
@@ -151,15 +172,18 @@ fn classify<V: LedgerView>(view: &V, order: OrderId, price: Rupiah) -> Result<Ve
         return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
     }
     let mut series = series_of_order(view, order.series)?;
-    let available = if order.is_awaiting_payment() {
+    let mut needed = u64::from(order.quantity.get());
+    if order.is_awaiting_payment() {
         // Its stamps are reserved, so they remain unless a restore put them into a gap.
         series.release(order.quantity);
-        series.remaining()
     } else {
-        series.free()
-    };
-    if available < u64::from(order.quantity.get()) {
+        needed += series.reserved;
+    }
+    if !has_serials && series.remaining() < needed {
         return Ok(Verdict::RefundDue(PaymentOutcome::NoStock));
+    }
+    if !has_serials && !recovery.lease_covers(&series, needed) {
+        return Ok(Verdict::AwaitLease);
     }
     Ok(Verdict::Issue { order, series })
 }

@@ -6,8 +6,25 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
 use crate::domain::refund::Settlement;
+use crate::planted::RestoreBug;
 
 pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &PaymentName,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    // A lost history may have paid any refund, also that of a payment which was recorded again.
+    let is_held = view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active();
+    if is_held && view.refund(payment)?.is_some_and(|refund| refund.settled.is_none()) {
+        return Ok(Decision::refused(step.place, Refusal::RecoveryOpen));
+    }
+    settle(view, step, payment, amount, reference)
+}
+
+/// Settles whether or not a recovery is open.
+pub(super) fn settle<V: LedgerView>(
     view: &V,
     step: Step,
     payment: &PaymentName,

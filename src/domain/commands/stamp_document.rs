@@ -1,12 +1,18 @@
 //! `StampDocument`: puts the order's next unused stamp on a document. A retry with the same
 //! document gets the same stamp, so a broken connection cannot waste one.
+//!
+//! An order that was sold before a restore gets a new serial for each stamp, because its own may be
+//! on lost documents.
 
-use super::Step;
+use super::{Step, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{DocumentDigest, OrderId};
 use crate::domain::order::{Order, OrderState};
+use crate::domain::recovery::{Origin, StampingRecovery};
+use crate::domain::series::Series;
 use crate::domain::stamping::Stamping;
+use crate::planted::RestoreBug;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, document: DocumentDigest) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
@@ -23,9 +29,15 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, document:
             return refused(Refusal::OrderNotIssued);
         }
     }
-    let (Stamping { series, number, .. }, changes) = use_next_stamp(view, step, order, document)?;
-    Ok(Decision::done(step.place, Outcome::DocumentStamped { series, number }, changes))
+    Ok(match use_next_stamp(view, step, order, document)? {
+        Ok((Stamping { series, number, .. }, changes)) => {
+            Decision::done(step.place, Outcome::DocumentStamped { series, number }, changes)
+        }
+        Err(refusal) => Decision::refused(step.place, refusal),
+    })
 }
+
+type Stamped = Result<(Stamping, Vec<Change>), Refusal>;
 
 /// The caller has seen that the order has an unused stamp, and none on this document.
 pub(super) fn use_next_stamp<V: LedgerView>(
@@ -33,13 +45,35 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     step: Step,
     mut order: Order,
     document: DocumentDigest,
-) -> Result<(Stamping, Vec<Change>), V::Error> {
+) -> Result<Stamped, V::Error> {
     let number = order.stamp_number(order.stamped()).expect("the order has an unused stamp");
+    let (series, recovery) = (order.series, StampingRecovery::default());
+    let mut stamping = Stamping { order: order.id, document, series, number, place: step.place, at: step.now, recovery };
+    let (mut totals, mut changes) = (view.totals()?, Vec::with_capacity(4));
+    if totals.recovery.has_begun() && !RestoreBug::ReuseUnconfirmedStamps.is_active() {
+        let own = series_of_order(view, order.series)?;
+        if totals.recovery.is_unconfirmed(&order, &own) {
+            let Some(mut series) = series_with_stock(view, own)? else { return Ok(Err(Refusal::NoReplacement)) };
+            if !totals.recovery.lease_covers(&series, series.reserved + 1) {
+                return Ok(Err(Refusal::LeaseExhausted));
+            }
+            (stamping.series, stamping.number) = (series.code, series.issue_replacement());
+            stamping.recovery.origin = Origin::Replacement;
+            changes.push(Change::Series(series));
+        }
+    }
     if let OrderState::Issued { stamped, .. } = &mut order.state {
         *stamped += 1;
     }
-    let stamping = Stamping { order: order.id, document, series: order.series, number, place: step.place, at: step.now };
-    let mut totals = view.totals()?;
     totals.stampings += 1;
-    Ok((stamping, vec![Change::Order(order), Change::Stamping(stamping), Change::Totals(totals)]))
+    changes.extend([Change::Order(order), Change::Stamping(stamping), Change::Totals(totals)]);
+    Ok(Ok((stamping, changes)))
+}
+
+/// Returns `own` if it has a free serial, and otherwise the first series of its face value that has.
+fn series_with_stock<V: LedgerView>(view: &V, own: Series) -> Result<Option<Series>, V::Error> {
+    if own.free() > 0 {
+        return Ok(Some(own));
+    }
+    Ok(view.series_list()?.into_iter().find(|series| series.face_value == own.face_value && series.free() > 0))
 }

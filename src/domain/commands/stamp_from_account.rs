@@ -25,6 +25,8 @@ pub(super) fn decide<V: LedgerView>(
     let Some(order) = view.next_unused(account, None)? else {
         return Ok(Decision::refused(step.place, Refusal::BalanceExhausted));
     };
-    let (stamping, changes) = use_next_stamp(view, step, order, document)?;
-    Ok(Decision::done(step.place, outcome(stamping), changes))
+    Ok(match use_next_stamp(view, step, order, document)? {
+        Ok((stamping, changes)) => Decision::done(step.place, outcome(stamping), changes),
+        Err(refusal) => Decision::refused(step.place, refusal),
+    })
 }

@@ -4,6 +4,9 @@
 //! A buyer's void must be within the policy's window. It owes the policy's share of the price, and
 //! the rest is held. A void for the seller's fault has no window, and owes the whole payment with
 //! its fee. What the gateway has already returned is not owed again.
+//!
+//! After a restore, no buyer can void until the portals have had time to put the lost stampings back.
+//! That holds for new orders too, because a lost order that was sold again looks like one.
 
 use super::{Step, policy_in_force, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
@@ -11,12 +14,14 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::names::{OrderId, Rupiah};
 use crate::domain::order::{Issue, Order, OrderState};
 use crate::domain::payment::{Balance, Payment, PaymentOutcome};
+use crate::domain::policy::PolicyTerms;
 use crate::domain::refund::{Refund, RefundReason};
+use crate::planted::RestoreBug;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: RefundReason) -> Result<Decision, V::Error> {
     assert!(matches!(reason, RefundReason::Void | RefundReason::SellerFault), "an order is voided by its buyer or its seller");
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(mut order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
+    let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
     let (issue, stamped) = match &order.state {
         OrderState::Issued { issue, stamped } => (issue.clone(), *stamped),
         OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => return refused(Refusal::OrderVoided),
@@ -37,12 +42,29 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
     if stamped > 0 {
         return refused(Refusal::OrderStamped);
     }
-    let mut totals = view.totals()?;
-    let policy = policy_in_force(view, &totals)?;
-    if reason == RefundReason::Void && !policy.allows_void(issue.at, step.now) {
-        return refused(Refusal::VoidWindowClosed);
+    let totals = view.totals()?;
+    let (policy, recovery) = (policy_in_force(view, &totals)?, &totals.recovery);
+    if reason == RefundReason::Void {
+        if recovery.open.is_some() && !RestoreBug::VoidUnconfirmedStamps.is_active() {
+            return refused(Refusal::RecoveryOpen);
+        }
+        if !policy.allows_void(recovery.void_window_start(issue.at), step.now) {
+            return refused(Refusal::VoidWindowClosed);
+        }
     }
+    void(view, step, order, issue, reason, policy)
+}
 
+/// The caller has seen that the order is issued as `issue`, and that none of its stamps is used.
+pub(super) fn void<V: LedgerView>(
+    view: &V,
+    step: Step,
+    mut order: Order,
+    issue: Issue,
+    reason: RefundReason,
+    policy: PolicyTerms,
+) -> Result<Decision, V::Error> {
+    let mut totals = view.totals()?;
     let payment = payment_of(view, &order, &issue)?;
     let before = Balance::of(&payment, order.value_of(order.valid_stamps()), None);
     let share = if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
@@ -50,7 +72,7 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
     let amount = share.minus(payment.withdrawn());
     let refund = Refund {
         payment: issue.paid_by.clone(),
-        order: id,
+        order: order.id,
         amount,
         reason,
         due: step.place,

@@ -62,16 +62,20 @@ fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, ord
     }
 }
 
-/// Recomputes the refund under the policy in force at the void, and checks that the policy allowed
-/// the void.
+/// Recomputes the refund under the policy in force at the void.
 fn void_conflict(policies: &[Policy], payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
-    if idr(refund.total()) != owed_by_void(policies, payment, refund.reason, void) {
-        return Some("has a refund that differs from the policy's amount");
-    }
+    (idr(refund.total()) != owed_by_void(policies, payment, refund.reason, void))
+        .then_some("has a refund that differs from the policy's amount")
+}
+
+/// Checks that the policy allowed a buyer's void. That cannot be checked after a restore, which
+/// lengthens the window and records lost voids late.
+pub(super) fn check_void_window(policies: &[Policy], payment: &Payment, refund: &Refund, order: &Order) -> Option<Violation> {
+    let OrderState::Voided { place: void, .. } = order.state else { return None };
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
     // A void at the last instant of the window is in time.
     (refund.reason == RefundReason::Void && waited_ms > terms_at(policies, void).void_window_ms())
-        .then_some("was voided after its window closed")
+        .then(|| Violation::RefundMisplaced { payment: payment.name.clone(), conflict: "was voided after its window closed" })
 }
 
 /// The share of the payment that a void refunds, less what was reversed before it.

@@ -35,8 +35,9 @@ pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Resu
     Ok(())
 }
 
-/// Every stamp lies below its series' next number, and outside its gaps. With no stamp twice and as
-/// many stamps as the series says ([`super::stock_adds_up`]), no other number is left out.
+/// Every stamp lies below its series' next number, and outside its gaps unless its sale was put
+/// back. With no stamp twice and as many stamps as the series says ([`super::stock_adds_up`]), no other
+/// number is left out.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
     found_by(Predicate::SerialsInRange, ledger)
@@ -46,10 +47,14 @@ pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Viol
     let range = order.serials()?;
     let is_outside = series.is_none_or(|series| {
         let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
-        let run = series.first_number.get()..series.first_number.get() + series.issued + series.voided + skipped;
+        let taken =
+            (series.issued + series.voided + skipped + series.recovery.replacements).saturating_sub(series.recovery.restored);
+        let run = series.first_number.get()..series.first_number.get() + taken;
         let past_last = range.first.get() + u64::from(range.quantity.get());
         let is_in_gap = series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
-        range.first.get() < run.start || past_last > run.end || is_in_gap
+        // The stock invariant counts the ranges that receipts have put back.
+        let is_put_back = series.recovery.restored > 0 && range.numbers().all(|number| series.is_skipped(number));
+        range.first.get() < run.start || past_last > run.end || (is_in_gap && !is_put_back)
     });
     is_outside.then_some(Violation::SerialOutsideRange { order: order.id })
 }

@@ -1,10 +1,15 @@
 //! Stamping invariants: a stamp is only ever on one document, it belongs to the order that used it,
 //! and the order's count of used stamps is correct.
 
+use std::collections::BTreeMap;
+
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
+use crate::domain::names::{SeriesCode, StampNumber};
 use crate::domain::order::{Order, OrderState};
+use crate::domain::recovery::Origin;
+use crate::domain::series::Series;
 use crate::domain::stamping::Stamping;
 
 #[must_use]
@@ -28,14 +33,55 @@ pub(super) fn find_reused_stamps<T: Tables>(tables: &T, found: &mut Findings) ->
     Ok(())
 }
 
-pub(super) fn check_owner(stamping: &Stamping, order: Option<&Order>) -> Option<Violation> {
+/// Finds serials that are on a document by one order, and in the range of another. Only after a
+/// restore can [`check_owner`] not see that.
+pub(super) fn find_foreign_serials<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+    let mut ranges = tables.serial_ranges();
+    let mut range = ranges.next().transpose()?;
+    for stamping in tables.stampings_by_stamp() {
+        let stamping = stamping?;
+        let stamp = (stamping.series, stamping.number.get());
+        // The end of a range is exclusive.
+        while range.is_some_and(|(it, _)| (it.series, it.first.get() + u64::from(it.quantity.get())) <= stamp) {
+            range = ranges.next().transpose()?;
+        }
+        if range.is_some_and(|(it, order)| it.contains(stamping.series, stamping.number) && order != stamping.order) {
+            found.add(Predicate::Stampings, [misplaced(&stamping, "is in the range of another order")]);
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn check_owner(
+    stamping: &Stamping,
+    order: Option<&Order>,
+    series: &BTreeMap<SeriesCode, Series>,
+) -> Option<Violation> {
     let is_its_own = order.is_some_and(|order| {
-        let OrderState::Issued { issue, stamped } = &order.state else { return false };
-        // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
-        let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
-        order.series == stamping.series && used.contains(&stamping.number.get())
+        let is_from_lost_history = |(code, number): (SeriesCode, StampNumber)| {
+            order.holds(code, number) || series.get(&code).is_some_and(|series| series.is_skipped(number.get()))
+        };
+        let is_first_right = match stamping.recovery.origin {
+            Origin::Own => is_used(stamping, order),
+            Origin::Replacement => series.get(&stamping.series).is_some_and(|series| is_replacement(stamping, order, series)),
+            Origin::Restored | Origin::Surplus => is_from_lost_history((stamping.series, stamping.number)),
+        };
+        is_first_right && stamping.serials().skip(1).all(is_from_lost_history)
     });
     (!is_its_own).then(|| misplaced(stamping, "is not one of the order's used stamps"))
+}
+
+fn is_used(stamping: &Stamping, order: &Order) -> bool {
+    let OrderState::Issued { issue, stamped } = &order.state else { return false };
+    // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
+    let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
+    order.series == stamping.series && used.contains(&stamping.number.get())
+}
+
+fn is_replacement(stamping: &Stamping, order: &Order, series: &Series) -> bool {
+    let number = stamping.number.get();
+    let is_issued = (series.first_number.get()..series.next_number()).contains(&number) && !series.is_skipped(number);
+    is_issued && series.face_value == order.value_of(1) && !order.holds(stamping.series, stamping.number)
 }
 
 pub(super) fn check_count(order: &Order, counted: u64) -> Option<Violation> {
@@ -50,18 +96,23 @@ pub(super) fn check_count(order: &Order, counted: u64) -> Option<Violation> {
 pub fn stamping_never_changed(before: Option<&Stamping>, after: Option<&Stamping>) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
-        Some(after) if after == before => return Ok(()),
+        Some(after) if only_gained_serials(before, after) => return Ok(()),
         Some(_) => "was rewritten",
         None => "vanished",
     };
     Err(Violation::StampingChanged { order: before.order, document: before.document, changed })
 }
 
+fn only_gained_serials(before: &Stamping, after: &Stamping) -> bool {
+    let kept = before.recovery.others.iter().zip(&after.recovery.others).all(|(was, is)| was.is_none() || was == is);
+    kept && before.recovery.origin == after.recovery.origin && *before == Stamping { recovery: before.recovery, ..*after }
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::fixture::{ALSO_ISSUED, DOCUMENT, ISSUED, clean, series};
     use super::*;
-    use crate::domain::{Change, DocumentDigest, LedgerView, StampNumber};
+    use crate::domain::{Change, DocumentDigest, LedgerView};
 
     fn stamping() -> Stamping {
         let Ok(found) = clean().stamping(ALSO_ISSUED, DOCUMENT);

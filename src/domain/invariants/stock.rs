@@ -8,20 +8,40 @@ use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::SeriesCode;
 use crate::domain::order::{Order, OrderState};
+use crate::domain::recovery::Origin;
 use crate::domain::series::Series;
+use crate::domain::stamping::Stamping;
 
 #[must_use]
 pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
     found_by(Predicate::Stock, ledger)
 }
 
-/// The stamps that the orders of each series have: issued, voided and reserved.
 #[derive(Default)]
-pub(super) struct StockCounts(BTreeMap<SeriesCode, (u64, u64, u64)>);
+pub(super) struct StockCounts(BTreeMap<SeriesCode, Counts>);
+
+/// The stamps of one series that its orders and stampings have.
+#[derive(Default)]
+struct Counts {
+    issued: u64,
+    voided: u64,
+    reserved: u64,
+    restored: u64,
+    replacements: u64,
+}
 
 impl StockCounts {
-    pub(super) fn add_order(&mut self, order: &Order) {
-        let (issued, voided, reserved) = self.0.entry(order.series).or_default();
+    pub(super) fn add_stamping(&mut self, stamping: &Stamping) {
+        if stamping.recovery.origin == Origin::Replacement {
+            self.0.entry(stamping.series).or_default().replacements += 1;
+        }
+    }
+
+    pub(super) fn add_order(&mut self, order: &Order, series: Option<&Series>) {
+        let Counts { issued, voided, reserved, restored, .. } = self.0.entry(order.series).or_default();
+        if order.issue().zip(series).is_some_and(|(issue, series)| series.is_skipped(issue.first.get())) {
+            *restored += u64::from(order.quantity.get());
+        }
         match order.state {
             OrderState::Issued { .. } => {
                 *issued += u64::from(order.valid_stamps());
@@ -36,7 +56,7 @@ impl StockCounts {
     pub(super) fn check<'a>(mut self, all_series: impl Iterator<Item = &'a Series>) -> Vec<Violation> {
         let mut found = Vec::new();
         for series in all_series {
-            let (issued, voided, reserved) = self.0.remove(&series.code).unwrap_or_default();
+            let Counts { issued, voided, reserved, restored, replacements } = self.0.remove(&series.code).unwrap_or_default();
             let mut compare = |what, kept, counted| {
                 if kept != counted {
                     found.push(Violation::StockUnaccounted { series: series.code, what, kept, counted });
@@ -45,14 +65,20 @@ impl StockCounts {
             compare("issued", series.issued, issued);
             compare("voided", series.voided, voided);
             compare("reserved", series.reserved, reserved);
+            compare("restored", series.recovery.restored, restored);
+            compare("replacements", series.recovery.replacements, replacements);
             // The orders must not take more stamps than the series has.
             // A gap may take the stamps that were reserved, so the two do not add up.
             let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
-            compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved.max(skipped)));
+            compare(
+                "capacity",
+                series.capacity,
+                series.capacity.max(issued + voided + replacements - restored + reserved.max(skipped)),
+            );
         }
         // Orders of series that do not exist.
-        for (series, (issued, voided, reserved)) in self.0 {
-            let counted = issued + voided + reserved;
+        for (series, Counts { issued, voided, reserved, replacements, .. }) in self.0 {
+            let counted = issued + voided + reserved + replacements;
             found.push(Violation::StockUnaccounted { series, what: "capacity", kept: 0, counted });
         }
         found

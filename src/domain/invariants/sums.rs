@@ -42,8 +42,11 @@ impl Contradiction {
                 let sum = |of: fn(&Series) -> u64| series.iter().map(|series| u128::from(of(series))).sum::<u128>();
                 let is_over = |series: &Series| {
                     let withheld = series.reserved.max(series.skipped());
-                    let promised = [series.issued, series.voided, withheld].map(u128::from).iter().sum::<u128>();
-                    promised > u128::from(series.capacity)
+                    let promised = [series.issued, series.voided, series.recovery.replacements, withheld]
+                        .map(u128::from)
+                        .iter()
+                        .sum::<u128>();
+                    promised > u128::from(series.capacity) + u128::from(series.recovery.restored)
                 };
                 sum(|series| series.issued) != u128::from(totals.serials_issued)
                     || sum(|series| series.voided) != u128::from(totals.serials_voided)

@@ -11,6 +11,7 @@ use super::stock::StockCounts;
 use super::tables::{Rows, Tables};
 use super::totals::Counted;
 use super::{money, refunds, reversals, serials, stampings};
+use crate::domain::recovery::Origin;
 use crate::domain::{Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode, Stamping};
 
 type WithRefund = (Payment, Option<Refund>);
@@ -21,6 +22,7 @@ pub(super) fn run<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T:
         series: tables.series_by_code().map(|row| row.map(|it| (it.code, it))).collect::<Result<_, _>>()?,
         policies: tables.policies_by_version().collect::<Result<_, _>>()?,
         corrections: tables.corrections().map(|row| row.map(|it| (it.entry, it))).collect::<Result<_, _>>()?,
+        is_restored: tables.view().totals()?.recovery.has_begun(),
         stock: StockCounts::default(),
         money: MoneySums::default(),
         counted: Counted::default(),
@@ -29,6 +31,9 @@ pub(super) fn run<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T:
     serials::find_overlaps(tables, &mut sweep.found)?;
     reversals::find_shared_aliases(tables, &mut sweep.found)?;
     stampings::find_reused_stamps(tables, &mut sweep.found)?;
+    if sweep.is_restored {
+        stampings::find_foreign_serials(tables, &mut sweep.found)?;
+    }
     sweep.join_orders()?;
     sweep.check_refunds()?;
     sweep.check_sums()
@@ -39,6 +44,7 @@ struct Sweep<'a, T> {
     series: BTreeMap<SeriesCode, Series>,
     policies: Vec<Policy>,
     corrections: BTreeMap<Place, Correction>,
+    is_restored: bool,
     stock: StockCounts,
     money: MoneySums,
     counted: Counted,
@@ -76,6 +82,9 @@ impl<T: Tables> Sweep<'_, T> {
             let is_corrected = self.corrections.contains_key(&payment.recorded);
             self.found.add(Predicate::PaymentsCountOnce, money::check_applied(&payment, order, &mut last_applied));
             self.found.add(Predicate::Refunds, refunds::check_payment(&self.policies, &payment, refund.as_ref(), order));
+            if let Some((refund, order)) = refund.as_ref().zip(order).filter(|_| !self.is_restored) {
+                self.found.add(Predicate::Refunds, refunds::check_void_window(&self.policies, &payment, refund, order));
+            }
             self.found.add(Predicate::Reversals, reversals::check_payment(&payment, refund.as_ref(), is_corrected));
             if order.and_then(Order::issue).is_some_and(|issue| issue.paid_by == payment.name) {
                 issuing = Some((payment, refund));
@@ -92,9 +101,10 @@ impl<T: Tables> Sweep<'_, T> {
     ) -> Result<(), T::Error> {
         let mut count = 0;
         while let Some(stamping) = stampings.take(id)? {
-            count += 1;
+            count += u64::from(stamping.recovery.origin != Origin::Surplus);
+            self.stock.add_stamping(&stamping);
             self.counted.add_stamping(&stamping);
-            self.found.add(Predicate::Stampings, stampings::check_owner(&stamping, order));
+            self.found.add(Predicate::Stampings, stampings::check_owner(&stamping, order, &self.series));
         }
         self.found.add(Predicate::Stampings, order.and_then(|order| stampings::check_count(order, count)));
         Ok(())
@@ -110,7 +120,7 @@ impl<T: Tables> Sweep<'_, T> {
             (Some(issue), None) => (self.tables.view().payment(&issue.paid_by)?, self.tables.view().refund(&issue.paid_by)?),
         };
         let (payment, series) = (payment.as_ref(), self.series.get(&order.series));
-        self.stock.add_order(order);
+        self.stock.add_order(order, series);
         self.counted.add_order(order);
         self.money.add_order(order, payment, refund.as_ref());
         self.found.add(Predicate::SerialsInRange, serials::check_range(order, series));

@@ -25,6 +25,7 @@ pub trait Tables {
     /// Each payment comes with the refund of the same name.
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Self::Error>;
     fn stampings_by_order(&self) -> Rows<'_, Stamping, Self::Error>;
+    /// A stamping with several serials comes once with each.
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Self::Error>;
     /// The stamps of each order that has any, in ascending order.
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Self::Error>;
@@ -75,7 +76,8 @@ impl Tables for MemoryLedger {
     }
 
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Infallible> {
-        Box::new(sorted(self.all_stampings(), |stamping| (stamping.series, stamping.number)).copied().map(Ok))
+        let stampings = self.all_stampings().flat_map(|stamping| stamping.for_each_serial());
+        Box::new(sorted(stampings, |stamping| (stamping.series, stamping.number)).map(Ok))
     }
 
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Infallible> {

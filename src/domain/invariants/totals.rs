@@ -8,6 +8,7 @@ use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::order::{Order, OrderState};
 use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
+use crate::domain::recovery::Origin;
 use crate::domain::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;
@@ -28,6 +29,7 @@ pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<
         ("serials_issued", kept.serials_issued, counted.serials_issued),
         ("serials_voided", kept.serials_voided, counted.serials_voided),
         ("stampings", kept.stampings, counted.stampings),
+        ("surplus_stamps", kept.recovery.counts.surplus_stamps, counted.surplus_stamps),
         ("payments.applied", kept.payments.applied, counted.payments[0]),
         ("payments.order_unknown", kept.payments.order_unknown, counted.payments[1]),
         ("payments.order_cancelled", kept.payments.order_cancelled, counted.payments[2]),
@@ -66,6 +68,7 @@ pub(super) struct Counted {
     serials_issued: u128,
     serials_voided: u128,
     stampings: u128,
+    surplus_stamps: u128,
     refunds: u128,
     refunds_settled: u128,
     reversals: u128,
@@ -102,6 +105,7 @@ impl Counted {
 
     pub(super) fn add_stamping(&mut self, stamping: &Stamping) {
         self.stampings += 1;
+        self.surplus_stamps += u128::from(stamping.recovery.origin == Origin::Surplus);
         self.latest = self.latest.max(stamping.at.0);
     }
 

@@ -13,6 +13,8 @@ pub fn order_transition_is_valid(before: Option<&Order>, after: Option<&Order>) 
     let strayed = match (before, after) {
         (None, None) => return Ok(()),
         (None, Some(after)) if after.is_awaiting_payment() => return Ok(()),
+        // A receipt places and pays a lost order in one step.
+        (None, Some(after)) if after.settled().is_some_and(|(place, _)| place == after.placed) => return Ok(()),
         (None, Some(after)) => (after.id, "did not start out awaiting payment"),
         (Some(before), None) => (before.id, "vanished"),
         (Some(before), Some(after)) if !same_body(before, after) => (before.id, "was rewritten"),

@@ -22,6 +22,7 @@ macro_rules! forward_look_ups {
         forward_look_ups! { @each $this => $target, $convert;
             series(code: SeriesCode) -> Option<Series>;
             first_series() -> Option<Series>;
+            series_list() -> Vec<Series>;
             order(id: OrderId) -> Option<Order>;
             payment(name: &PaymentName) -> Option<Payment>;
             refund(payment: &PaymentName) -> Option<Refund>;

@@ -35,7 +35,7 @@ pub struct MemoryLedger {
     /// Issued orders by their first stamp. Ranges do not overlap, so the last one that starts at or
     /// before a number is the only one that can hold it.
     issued: BTreeMap<(SeriesCode, StampNumber), OrderId>,
-    documents: BTreeMap<(SeriesCode, StampNumber), DocumentDigest>,
+    documents: BTreeMap<(SeriesCode, StampNumber), (OrderId, DocumentDigest)>,
     /// Refunds that are not settled.
     due: BTreeMap<Place, PaymentName>,
     /// Orders that have unused stamps, by account and place of issue.
@@ -101,7 +101,7 @@ impl MemoryLedger {
             let first = self.first_stampings.entry((order.account.clone(), stamping.document)).or_insert(this);
             *first = this.min(*first);
         }
-        self.documents.insert((stamping.series, stamping.number), stamping.document);
+        self.documents.extend(stamping.serials().map(|serial| (serial, (stamping.order, stamping.document))));
         self.stampings.insert((stamping.order, stamping.document), stamping);
     }
 
@@ -230,6 +230,10 @@ impl LedgerView for MemoryLedger {
         Ok(self.series.values().next().cloned())
     }
 
+    fn series_list(&self) -> Result<Vec<Series>, Infallible> {
+        Ok(self.all_series().cloned().collect())
+    }
+
     fn order(&self, id: OrderId) -> Result<Option<Order>, Infallible> {
         Ok(self.peek_order(id).cloned())
     }
@@ -262,12 +266,12 @@ impl LedgerView for MemoryLedger {
 
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Infallible> {
         let nearest = self.issued.range(..=(series, number)).next_back().map(|(_, id)| &self.orders[id]);
-        let holds = |order: &&Order| order.serials().is_some_and(|serials| serials.contains(series, number));
-        Ok(nearest.filter(holds).map(|order| order.id))
+        let of_range = nearest.filter(|order| order.holds(series, number)).map(|order| order.id);
+        Ok(of_range.or_else(|| self.documents.get(&(series, number)).map(|(order, _)| *order)))
     }
 
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Infallible> {
-        Ok(self.documents.get(&(series, number)).copied())
+        Ok(self.documents.get(&(series, number)).map(|(_, document)| *document))
     }
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Infallible> {

@@ -45,7 +45,7 @@ pub trait LedgerView {
     /// Orders that wait for their payment and may expire at `until`, oldest expiry first (then by
     /// id), at most `limit`.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Self::Error>;
-    /// The order that a stamp is issued to.
+    /// The order that a stamp is issued to, or whose stamping it is.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Self::Error>;
     /// The document that a stamp is on.
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Self::Error>;
@@ -73,6 +73,13 @@ pub trait LedgerView {
     /// [`Self::next_unused`].
     fn account_stamping(&self, _account: &AccountId, _document: DocumentDigest) -> Result<Option<Stamping>, Self::Error> {
         Ok(None)
+    }
+
+    /// Every series, by code. The default is for a ledger below feature level 2, where no command
+    /// asks.
+    #[doc(hidden)]
+    fn series_list(&self) -> Result<Vec<Series>, Self::Error> {
+        Ok(self.first_series()?.into_iter().collect())
     }
 
     /// The ledger of a drill, in the same state. The default is as for [`Self::alias`].

@@ -150,6 +150,15 @@ impl Tables {
         }
     }
 
+    /// The changed stamping that has this serial.
+    fn stamping_with(&self, series: SeriesCode, number: StampNumber) -> Option<Stamping> {
+        self.stampings
+            .borrow()
+            .differing()
+            .find(|stamping| stamping.serials().any(|serial| serial == (series, number)))
+            .copied()
+    }
+
     fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit)) {
         self.series.get_mut().take_edits(is_last_use, visit, Change::Series);
         self.orders.get_mut().take_edits(is_last_use, visit, Change::Order);
@@ -179,6 +188,12 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         let of_base = self.base.first_series()?.map(|series| series.code);
         let first = self.tables.series.borrow().differing().map(|series| series.code).chain(of_base).min();
         first.map_or(Ok(None), |code| self.series(code))
+    }
+
+    fn series_list(&self) -> Result<Vec<Series>, V::Error> {
+        let changed: Vec<_> = self.tables.series.borrow().differing().cloned().collect();
+        let by_code: BTreeMap<_, _> = self.base.series_list()?.into_iter().chain(changed).map(|it| (it.code, it)).collect();
+        Ok(by_code.into_values().collect())
     }
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, V::Error> {
@@ -221,20 +236,19 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         Ok(expiring)
     }
 
-    /// Scans every order in the batch. No command calls this.
+    /// Scans every order and stamping in the batch. Only the commands of receipts call this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
         let orders = self.tables.orders.borrow();
-        let holds = |order: &&Order| order.serials().is_some_and(|serials| serials.contains(series, number));
-        match orders.differing().find(holds) {
-            Some(order) => Ok(Some(order.id)),
+        let of_range = orders.differing().find(|order| order.holds(series, number)).map(|order| order.id);
+        match of_range.or_else(|| self.tables.stamping_with(series, number).map(|stamping| stamping.order)) {
+            Some(order) => Ok(Some(order)),
             None => self.base.holder(series, number),
         }
     }
 
-    /// Scans every stamping in the batch. No command calls this.
+    /// Scans every stamping in the batch. Only the commands of receipts call this.
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, V::Error> {
-        let stampings = self.tables.stampings.borrow();
-        match stampings.differing().find(|stamping| (stamping.series, stamping.number) == (series, number)) {
+        match self.tables.stamping_with(series, number) {
             Some(stamping) => Ok(Some(stamping.document)),
             None => self.base.document(series, number),
         }

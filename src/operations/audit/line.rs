@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::money;
+use super::{money, recovery};
 use crate::domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
 use crate::storage::access::AccessChange;
 use crate::storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
@@ -176,6 +176,7 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "void_refund_percent": terms.void_refund_percent().get(),
             "void_window_ms": terms.void_window_ms(),
         }),
+        Command::Recovery(command) => recovery::command(command),
         Command::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
         Command::RecordRestore { old_cluster, at_ms } => json!({
             "command": "RECORD_RESTORE",
@@ -193,7 +194,7 @@ fn command_fields(command: &Command) -> Map<String, Value> {
     fields
 }
 
-fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
+pub(super) fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
     let (name, more) = match outcome {
         Outcome::SeriesOpened => ("SERIES_OPENED", json!({})),
         Outcome::OrderPlaced { amount, expires_at } => {
@@ -217,6 +218,7 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
         Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
         Outcome::PaymentReversed(reversed) => ("REVERSAL_RECORDED", money::reversed(reversed)),
         Outcome::EntryCorrected(correction) => money::corrected(correction),
+        Outcome::Recovery(outcome) => recovery::outcome(outcome),
         Outcome::PolicySet => ("POLICY_SET", json!({})),
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
         Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),
@@ -230,7 +232,7 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
     (name, object(more))
 }
 
-fn serial_fields(serials: &SerialRange) -> Value {
+pub(super) fn serial_fields(serials: &SerialRange) -> Value {
     json!({"series": serials.series.as_str(), "first_number": serials.first.get(), "stamps": serials.quantity.get()})
 }
 

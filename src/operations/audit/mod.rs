@@ -5,6 +5,7 @@
 pub(crate) mod export;
 mod line;
 mod money;
+mod recovery;
 mod saved;
 pub(crate) mod verify;
 

@@ -271,6 +271,7 @@ fn a_series() -> Series {
     Series {
         code: terms("CPN"),
         gaps: Vec::new(),
+        recovery: Default::default(),
         first_number: crate::domain::StampNumber::new(1).unwrap(),
         capacity: 0,
         face_value: crate::domain::Rupiah::from_idr(10_000),

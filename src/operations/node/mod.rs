@@ -14,6 +14,7 @@
 
 pub(crate) mod addresses;
 mod backups;
+mod early_payments;
 pub mod fatal;
 mod join;
 mod observe;

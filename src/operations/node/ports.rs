@@ -172,6 +172,8 @@ fn start_watchers(
     tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
     let scrubber = running.node.ledger().scrubber();
     tokio::spawn(super::scrub::run(scrubber, running.on_storage_error(), wait_for(close_outer.subscribe())));
+    let (node, closed) = (running.node.clone(), wait_for(close_outer.subscribe()));
+    tokio::spawn(super::early_payments::run(node, running.on_storage_error(), closed));
     super::addresses::start(config, running, wait_for(close_outer.subscribe()));
     tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
 }

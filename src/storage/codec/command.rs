@@ -34,10 +34,10 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             quantity: quantity.get(),
         }),
         Command::RecordPayment { payment, order, amount } => {
-            record_to_proto(payment, *order, *amount, &PaymentDetails::default())
+            Kind::RecordPayment(record_to_proto(payment, *order, *amount, &PaymentDetails::default()))
         }
         Command::RecordDetailedPayment { payment, order, amount, details } => {
-            record_to_proto(payment, *order, *amount, details)
+            Kind::RecordPayment(record_to_proto(payment, *order, *amount, details))
         }
         Command::ReversePayment { payment, reference, kind, amount } => reverse_to_proto(payment, reference, *kind, *amount),
         Command::CorrectEntry { payment, entry, reason } => Kind::CorrectEntry(request_to_proto(payment, *entry, reason)),
@@ -73,6 +73,7 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::SkipSerials { series, floor } => {
             Kind::SkipSerials(proto::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
+        Command::Recovery(command) => Kind::Recovery(Box::new(super::recovery::command_to_proto(command))),
         Command::Attributed(attributed) => {
             return proto::Command { caller: Some(caller_to_proto(&attributed.0)), ..command_to_proto(&attributed.1) };
         }
@@ -107,7 +108,9 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
                 quantity: checked(what, "quantity", Quantity::new(command.quantity))?,
             })
         }
-        Kind::RecordPayment(command) => record_from_proto(command),
+        Kind::RecordPayment(command) => record_from_proto(command)
+            .map(|(name, order, amount, details)| Command::record_payment(name, order, amount, details)),
+        Kind::Recovery(command) => super::recovery::command_from_proto(command).map(Command::from),
         Kind::ReversePayment(command) => reverse_from_proto(command),
         Kind::CorrectEntry(command) => {
             request_from_proto(command).map(|(payment, entry, reason)| Command::CorrectEntry { payment, entry, reason })
@@ -158,8 +161,13 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
     }
 }
 
-fn record_to_proto(payment: &PaymentName, order: OrderId, amount: Rupiah, details: &PaymentDetails) -> Kind {
-    Kind::RecordPayment(proto::RecordPayment {
+pub(super) fn record_to_proto(
+    payment: &PaymentName,
+    order: OrderId,
+    amount: Rupiah,
+    details: &PaymentDetails,
+) -> proto::RecordPayment {
+    proto::RecordPayment {
         gateway: payment.gateway.as_str().to_owned(),
         payment_id: payment.payment_id.as_str().to_owned(),
         order_id: order_id_bytes(order),
@@ -167,10 +175,12 @@ fn record_to_proto(payment: &PaymentName, order: OrderId, amount: Rupiah, detail
         fee_idr: details.fee.as_idr(),
         other_ids: details.other_ids.iter().map(ToString::to_string).collect(),
         exclusive_id: details.exclusive_id.as_ref().map(ToString::to_string).unwrap_or_default(),
-    })
+    }
 }
 
-fn record_from_proto(command: &proto::RecordPayment) -> Result<Command, StorageError> {
+pub(super) fn record_from_proto(
+    command: &proto::RecordPayment,
+) -> Result<(PaymentName, OrderId, Rupiah, PaymentDetails), StorageError> {
     let what = "RecordPayment command";
     let payment = payment_name(what, &command.gateway, &command.payment_id)?;
     let (order, amount) = (order_id(what, &command.order_id)?, paid_amount(what, command.amount_idr)?);
@@ -181,7 +191,7 @@ fn record_from_proto(command: &proto::RecordPayment) -> Result<Command, StorageE
         exclusive_id: checked(what, "exclusive_id", exclusive_id.transpose())?,
     };
     details.check(amount).map_err(|(field, limit)| corrupt(what, format_args!("{field} {limit}")))?;
-    Ok(Command::record_payment(payment, order, amount, details))
+    Ok((payment, order, amount, details))
 }
 
 fn reverse_to_proto(

@@ -23,6 +23,7 @@ mod entry;
 mod fields;
 mod payment;
 mod record;
+mod recovery;
 mod refund;
 mod reply;
 mod stamping;

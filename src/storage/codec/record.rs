@@ -6,6 +6,7 @@ use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
 use super::reply::{gap_from_proto, gap_to_proto};
 use super::{checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto, required, serial_range};
+use crate::domain::recovery::SeriesRecovery;
 use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;
@@ -27,6 +28,9 @@ pub fn encode_series(series: &Series) -> Vec<u8> {
         voided: series.voided,
         opened: Some(place_to_proto(series.opened)),
         gaps: series.gaps.iter().copied().map(gap_to_proto).collect(),
+        ceiling: series.recovery.ceiling,
+        replacements: series.recovery.replacements,
+        restored: series.recovery.restored,
     };
     record.encode_to_vec()
 }
@@ -47,18 +51,23 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
     };
     let terms = series_terms(what, &terms)?;
     // `Series::free` subtracts these from the capacity. No valid record makes it underflow.
-    let proto::SeriesRecord { issued, voided, reserved, capacity, .. } = record;
-    if [issued, voided, reserved].iter().map(|stamps| u128::from(*stamps)).sum::<u128>() > capacity.into() {
+    let proto::SeriesRecord { issued, voided, reserved, capacity, ceiling, replacements, restored, .. } = record;
+    // Serials that were put back lie in the gaps, so they take none of the others.
+    let taken = (u128::from(issued) + u128::from(voided)).checked_sub(restored.into()).map(|it| it + u128::from(replacements));
+    let Some(taken) = taken.filter(|taken| taken + u128::from(reserved) <= capacity.into()) else {
         let cause = format_args!("{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps");
         return Err(corrupt(what, cause));
-    }
+    };
     let opened = place(what, "opened", record.opened)?;
     let gaps: Vec<SerialGap> = record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
     let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
-    if skipped > (capacity - issued - voided).into() || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
+    if !(restored.into()..=u128::from(capacity) - taken).contains(&skipped)
+        || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first)
+    {
         return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
     }
-    Ok(Series { issued, voided, reserved, gaps, ..Series::opened(&terms, opened) })
+    let recovery = SeriesRecovery { ceiling, replacements, restored };
+    Ok(Series { issued, voided, reserved, gaps, recovery, ..Series::opened(&terms, opened) })
 }
 
 #[must_use]

@@ -23,6 +23,7 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::PaymentRecorded(outcome) => Kind::PaymentRecorded(recorded_to_proto(outcome)),
         Outcome::PaymentReversed(reversed) => Kind::PaymentReversed(Box::new(reversed_to_proto(reversed))),
         Outcome::EntryCorrected(correction) => Kind::EntryCorrected(Box::new(correction_to_proto(correction))),
+        Outcome::Recovery(outcome) => Kind::Recovery(Box::new(super::recovery::outcome_to_proto(outcome))),
         Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
         Outcome::OrderVoided { refund } => Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() }),
         Outcome::DocumentStamped { series, number } => {
@@ -92,6 +93,7 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::PaymentRecorded(recorded) => Outcome::PaymentRecorded(recorded_from_proto(WHAT, recorded)?),
         Kind::PaymentReversed(reversed) => Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?)),
         Kind::EntryCorrected(correction) => Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?)),
+        Kind::Recovery(outcome) => super::recovery::outcome_from_proto(outcome)?.into(),
         Kind::OrderCancelled(_) => Outcome::OrderCancelled,
         Kind::OrderVoided(voided) => Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) },
         Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
@@ -265,8 +267,8 @@ mod tests {
             Some(Outcome::SerialKeyRotated) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
             Some(Outcome::PaymentRecorded(outcome)) => Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?),
             Some(Outcome::Refused(_)) => return None,
-            // `tests/storage/golden.rs` round-trips these two.
-            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_)) => return None,
+            // `tests/storage/golden.rs` round-trips these.
+            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_) | Outcome::Recovery(_)) => return None,
         })
     }
 

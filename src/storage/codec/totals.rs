@@ -43,6 +43,7 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
         lost_idr: totals.lost.as_idr(),
         reversals: totals.reversals,
         corrections: totals.corrections,
+        recovery: super::recovery::state_to_proto(&totals.recovery),
     };
     record.encode_to_vec()
 }
@@ -97,6 +98,7 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         lost: Rupiah::from_idr(record.lost_idr),
         reversals: record.reversals,
         corrections: record.corrections,
+        recovery: super::recovery::state_from_proto(record.recovery.as_ref())?,
     })
 }
 

@@ -83,7 +83,9 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecor
             last.extend(payment.alias_names().map(|alias| EncodedRecord { key: here(keys::alias(&alias)), value: id.into() }));
         }
         Change::Stamping(stamping) => {
-            buffer.put(&here(keys::document(stamping.series, stamping.number)), stamping.document.as_bytes());
+            for (series, number) in stamping.serials() {
+                buffer.put(&here(keys::document(series, number)), stamping.document.as_bytes());
+            }
         }
         Change::Totals(totals) => {
             let had_unpaid = matches!(before, Some(Change::Totals(before)) if before.orders_awaiting_payment > 0);

@@ -174,6 +174,10 @@ impl LedgerView for RocksView {
         Ok(first_series(&self.records(), 1)?.pop())
     }
 
+    fn series_list(&self) -> Result<Vec<Series>, StorageError> {
+        self.all_series()
+    }
+
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
         order(&self.records(), id)
     }

@@ -29,6 +29,10 @@ impl LedgerView for WriterView<'_> {
         Ok(view::first_series(&self.records, 1)?.pop())
     }
 
+    fn series_list(&self) -> Result<Vec<Series>, StorageError> {
+        view::all_series(&self.records)
+    }
+
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
         view::order(&self.records, id)
     }

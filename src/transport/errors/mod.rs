@@ -29,7 +29,7 @@ pub const ERROR_DOMAIN: &str = "stampede";
 pub enum Effect {
     /// The call had no effect and never will.
     None,
-    /// Nothing was proposed. The client should retry.
+    /// The call had no effect. The client should retry.
     Retry,
     /// The call may have taken effect. The client should retry, or look the result up by id.
     Unknown,
@@ -90,6 +90,9 @@ reasons! {
     // Refusals by the ledger, in order of precedence.
     LevelTooLow "LEVEL_TOO_LOW" FailedPrecondition None;
     NotPermitted "NOT_PERMITTED" PermissionDenied None;
+    Rehearsal "REHEARSAL" FailedPrecondition None;
+    NotRestored "NOT_RESTORED" FailedPrecondition None;
+    LeaseStale "LEASE_STALE" FailedPrecondition None;
     SeriesReused "SERIES_REUSED" AlreadyExists None;
     OrderIdReused "ORDER_ID_REUSED" AlreadyExists None;
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
@@ -101,6 +104,7 @@ reasons! {
     OtherSerialKey "OTHER_SERIAL_KEY" FailedPrecondition None;
     SerialKeyMissing "SERIAL_KEY_MISSING" FailedPrecondition None;
     FloorRequired "FLOOR_REQUIRED" FailedPrecondition None;
+    NewKeyRequired "NEW_KEY_REQUIRED" FailedPrecondition None;
     SeriesUnknown "SERIES_UNKNOWN" NotFound None;
     StockExhausted "STOCK_EXHAUSTED" ResourceExhausted None;
     OrderUnknown "ORDER_UNKNOWN" NotFound None;
@@ -112,6 +116,8 @@ reasons! {
     OrderStamped "ORDER_STAMPED" FailedPrecondition None;
     OrderExhausted "ORDER_EXHAUSTED" FailedPrecondition None;
     BalanceExhausted "BALANCE_EXHAUSTED" FailedPrecondition None;
+    NoReplacement "NO_REPLACEMENT" FailedPrecondition None;
+    RecoveryOpen "RECOVERY_OPEN" FailedPrecondition None;
     VoidWindowClosed "VOID_WINDOW_CLOSED" FailedPrecondition None;
     RefundAmountWrong "REFUND_AMOUNT_WRONG" FailedPrecondition None;
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" FailedPrecondition None;
@@ -121,6 +127,7 @@ reasons! {
     RefundSettled "REFUND_SETTLED" FailedPrecondition None;
     ReversalTooLarge "REVERSAL_TOO_LARGE" FailedPrecondition None;
     ReversalsFull "REVERSALS_FULL" FailedPrecondition None;
+    ReceiptConflict "RECEIPT_CONFLICT" FailedPrecondition None;
     /// A code is not that of an issued stamp.
     StampUnknown "STAMP_UNKNOWN" NotFound None;
     // Admin calls.
@@ -161,6 +168,9 @@ reasons! {
     LedgerDiffers "LEDGER_DIFFERS" Unavailable Retry;
     CatchingUp "CATCHING_UP" Unavailable Retry;
     NotLeader "NOT_LEADER" FailedPrecondition Retry;
+    // Refusals by the ledger that end without the caller's help: retry.
+    TrafficHeld "TRAFFIC_HELD" Unavailable Retry;
+    LeaseExhausted "LEASE_EXHAUSTED" Unavailable Retry;
     // May have taken effect.
     OutcomeUnknown "OUTCOME_UNKNOWN" DeadlineExceeded Unknown;
     LeaderChanged "LEADER_CHANGED" Unavailable Unknown;
@@ -350,6 +360,7 @@ mod tests {
 
     const PROTO: &str = concat!(
         include_str!("../../../proto/stampede/v1/issuance.proto"),
+        include_str!("../../../proto/stampede/v1/receipts.proto"),
         include_str!("../../../proto/stampede/v1/stamps.proto"),
         include_str!("../../../proto/stampede/admin/v1/admin.proto"),
         include_str!("../../../proto/stampede/admin/v1/keys.proto"),
@@ -402,11 +413,14 @@ mod tests {
     fn refusal_keeps_its_name_and_has_no_effect() {
         for refusal in Refusal::all("quantity") {
             let failure = Failure::refused(refusal, None);
-            assert_eq!((failure.reason.name(), failure.reason.effect()), (refusal.reason(), Effect::None));
+            // These two end without the caller's help.
+            let is_retried = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted);
+            let effect = if is_retried { Effect::Retry } else { Effect::None };
+            assert_eq!((failure.reason.name(), failure.reason.effect()), (refusal.reason(), effect));
             assert_eq!(failure.command_error().field, refusal.field().unwrap_or_default());
             let info = failure.status().get_details_error_info().expect("every error has its info");
             assert_eq!((info.reason.as_str(), info.domain.as_str()), (refusal.reason(), ERROR_DOMAIN));
-            assert_eq!(info.metadata["effect"], "none");
+            assert_eq!(info.metadata["effect"], effect.name());
         }
     }
 }

@@ -226,6 +226,25 @@ impl<N: LedgerNode> Handler<N> {
         Ok((v1::ReadMark { read_index: index, ledger_time_ms: wire::ms(ledger_time.0) }, found))
     }
 
+    /// Reads the real ledger for the response to a write at `log_index`. The write was executed, so
+    /// any failure is an unknown outcome for the client.
+    pub(super) async fn read_after_write<T: Send + 'static>(
+        &self,
+        log_index: u64,
+        deadline: Instant,
+        look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let unknown = |message: String| Failure::new(Reason::OutcomeUnknown, message);
+        let read = |consistency| self.inner.node.read(consistency, deadline.saturating_duration_since(Instant::now()));
+        // A forwarded command may be answered before this node has applied it.
+        let view = match read(Consistency::Stale).await {
+            Ok(applied) if applied.index >= log_index => applied.view,
+            _ => read(Consistency::Linearizable).await.map_err(|error| unknown(error.to_string()))?.view,
+        };
+        let looked_up = self.await_read(deadline.into(), self.inner.reads.run_unshed(move || look_up(&view))).await;
+        looked_up.map_err(|failure| unknown(failure.message))
+    }
+
     /// Runs `look_up` on the read pool, off the async workers.
     pub(super) async fn look_up<T: Send + 'static>(
         &self,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::limits;
 
@@ -64,6 +64,23 @@ impl ReadPool {
     /// See [`ReadPoolError`].
     pub async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, ReadPoolError> {
         let slot = self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)?;
+        self.run_in(slot, read).await
+    }
+
+    /// Like [`Self::run`], but waits for room in the queue. It is for a write that has taken effect,
+    /// and whose admission bounds the waiting.
+    pub(super) async fn run_unshed<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ReadPoolError> {
+        self.run_in(self.queue_slots.clone().acquire_owned().await.expect("the semaphore is never closed"), read).await
+    }
+
+    async fn run_in<T: Send + 'static>(
+        &self,
+        slot: OwnedSemaphorePermit,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ReadPoolError> {
         let (done, result) = oneshot::channel();
         let job: Job = Box::new(move || {
             drop(slot);

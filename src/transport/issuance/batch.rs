@@ -31,11 +31,11 @@ impl<N: LedgerNode> Handler<N> {
         let submitted = if commands.is_empty() {
             Ok(Submitted { term: 0, replies: Vec::new() })
         } else {
-            self.submit_from(stream, commands, within).await
+            self.submit_from(stream, commands.clone(), within).await
         };
         let (term, mut replies) = match &submitted {
-            Ok(submitted) => (submitted.term, submitted.replies.iter()),
-            Err(_) => (0, [].iter()),
+            Ok(submitted) => (submitted.term, submitted.replies.iter().zip(&commands)),
+            Err(_) => (0, [].iter().zip(&commands)),
         };
         let mut budget = CodeBudget::per_response(rights);
         let mut results = Vec::with_capacity(bad.len());
@@ -44,9 +44,9 @@ impl<N: LedgerNode> Handler<N> {
                 (Some(bad), _) => Err(bad),
                 (None, Err(failure)) => Err(failure.clone()),
                 (None, Ok(_)) => match replies.next() {
-                    Some(reply) => {
+                    Some((reply, command)) => {
                         let receipt = wire::receipt(reply.place, reply.replayed, term);
-                        self.command_response(receipt, reply.outcome.clone(), deadline, &mut budget).await
+                        self.command_response(command, receipt, reply.outcome.clone(), deadline, &mut budget).await
                     }
                     None => Err(unexpected_reply()),
                 },

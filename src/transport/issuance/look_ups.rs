@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::Issuance;
+use super::{Issuance, receipts};
 use crate::domain::ledger::payment_ids;
 use crate::domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
 use crate::limits;
@@ -26,10 +26,15 @@ impl<N: LedgerNode> Issuance<N> {
         let look_up = move |view: &N::View| {
             let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
             let payments = N::indexed(view).map(|view| view.payments_of_order(id, limits::ORDER_PAYMENTS_SHOWN_MAX));
-            Ok(Some((order, payments.transpose()?.unwrap_or_default())))
+            // A receipt would bring back stamps that are void.
+            let sale = receipts::sale_of(view, &order)?.filter(|_| order.valid_stamps() == order.quantity.get());
+            let recovery = view.totals()?.recovery;
+            let series = if recovery.has_begun() { view.series(order.series)? } else { None };
+            let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
+            Ok(Some((order, payments.transpose()?.unwrap_or_default(), sale, unconfirmed)))
         };
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;
-        let Some((order, payments)) = found else {
+        let Some((order, payments, sale, unconfirmed)) = found else {
             let message = format!("no order {id} as of index {}", mark.read_index);
             return Err(Failure::new(Reason::OrderUnknown, message)
                 .about("order", id.to_string())
@@ -41,6 +46,8 @@ impl<N: LedgerNode> Issuance<N> {
         };
         Ok(v1::GetOrderResponse {
             mark: Some(mark),
+            recovery_receipt: self.handler.receipt_of_sale(sale.filter(|_| !codes.is_empty()), until).await?,
+            unconfirmed,
             order: Some(wire::order(&order, codes)),
             payments: payments.payments.iter().map(with_refund).collect(),
             has_more_payments: payments.has_more,

@@ -6,6 +6,7 @@
 mod accounts;
 mod batch;
 mod look_ups;
+mod receipts;
 pub(super) mod stamps;
 mod stream;
 mod verify;
@@ -53,8 +54,8 @@ impl<N: LedgerNode> Issuance<N> {
         let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
         let (command, deadline) = (validate(request.get_ref()).map_err(Failure::from)?, Instant::now() + within);
         let responded = async {
-            let (receipt, outcome) = self.handler.execute(rights.attribute(command)?, within).await?;
-            self.handler.command_response(receipt, outcome, deadline, &mut CodeBudget::per_response(&rights)).await
+            let (receipt, outcome) = self.handler.execute(rights.attribute(command.clone())?, within).await?;
+            self.handler.command_response(&command, receipt, outcome, deadline, &mut CodeBudget::per_response(&rights)).await
         };
         let responded = responded.await.map_err(|failure| {
             if failure.reason == Reason::StockExhausted {
@@ -71,11 +72,15 @@ impl<N: LedgerNode> Handler<N> {
     /// Converts the outcome of one of this service's commands.
     async fn command_response(
         &self,
+        command: &Command,
         receipt: v1::Receipt,
         outcome: Outcome,
         deadline: Instant,
         budget: &mut CodeBudget,
     ) -> Result<CommandResponse, Failure> {
+        // The command took effect, even if its response cannot be built.
+        let executed = |failure: Failure| failure.of_executed(receipt);
+        let log_index = receipt.position.unwrap_or_default().log_index;
         match outcome {
             Outcome::OrderPlaced { amount, expires_at } => Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
                 receipt: Some(receipt),
@@ -83,34 +88,45 @@ impl<N: LedgerNode> Handler<N> {
                 expires_at_ms: wire::ms(expires_at.0),
             })),
             Outcome::PaymentRecorded(outcome) => {
-                let serials = match &outcome {
-                    PaymentOutcome::Applied(range) => {
-                        let printed = self.range_with_codes(range, deadline, budget).await;
-                        // The command took effect, even if the codes cannot be returned.
-                        Some(printed.map_err(|failure| failure.of_executed(receipt))?)
-                    }
-                    _ => None,
-                };
-                let outcome = wire::payment_outcome(&outcome).into();
-                Ok(CommandResponse::RecordPayment(v1::RecordPaymentResponse { receipt: Some(receipt), outcome, serials }))
+                let mut response = v1::RecordPaymentResponse { receipt: Some(receipt), ..Default::default() };
+                response.set_outcome(wire::payment_outcome(&outcome));
+                if let PaymentOutcome::Applied(range) = outcome {
+                    let serials = self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
+                    let sale = receipts::sale_by(command, range).filter(|_| !serials.codes.is_empty());
+                    response.recovery_receipt = self.receipt_of_payment(sale, receipt, deadline).await.map_err(executed)?;
+                    response.serials = Some(serials);
+                }
+                Ok(CommandResponse::RecordPayment(response))
             }
             Outcome::OrderCancelled => Ok(CommandResponse::CancelOrder(v1::CancelOrderResponse { receipt: Some(receipt) })),
             Outcome::OrderVoided { refund } => {
                 Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse { receipt: Some(receipt), refund_idr: wire::idr(refund) }))
             }
-            Outcome::DocumentStamped { series, number } => Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
-                receipt: Some(receipt),
-                series_code: series.to_string(),
-                number: number.get(),
-                code: self.code_of_stamping(series, number, receipt, deadline).await?,
-            })),
+            Outcome::DocumentStamped { series, number } => {
+                let &Command::StampDocument { order, document } = command.action() else { return Err(unexpected_reply()) };
+                Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
+                    receipt: Some(receipt),
+                    series_code: series.to_string(),
+                    number: number.get(),
+                    code: self.code_of(series, number, deadline).await.map_err(executed)?,
+                    recovery_receipt: self
+                        .receipt_of_stamping((order, document), log_index, deadline)
+                        .await
+                        .map_err(executed)?,
+                }))
+            }
             Outcome::StampedFromAccount { order, series, number } => {
+                let &Command::StampFromAccount { document, .. } = command.action() else { return Err(unexpected_reply()) };
                 Ok(CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
                     receipt: Some(receipt),
                     order_id: order.to_string(),
                     series_code: series.to_string(),
                     number: number.get(),
-                    code: self.code_of_stamping(series, number, receipt, deadline).await?,
+                    code: self.code_of(series, number, deadline).await.map_err(executed)?,
+                    recovery_receipt: self
+                        .receipt_of_stamping((order, document), log_index, deadline)
+                        .await
+                        .map_err(executed)?,
                 }))
             }
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
@@ -118,16 +134,8 @@ impl<N: LedgerNode> Handler<N> {
         }
     }
 
-    async fn code_of_stamping(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-        receipt: v1::Receipt,
-        deadline: Instant,
-    ) -> Result<String, Failure> {
-        // The command took effect, even if the code cannot be returned.
-        let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
-        Ok(serial_code::encode(key, series, number).as_str().to_owned())
+    async fn code_of(&self, series: SeriesCode, number: StampNumber, deadline: Instant) -> Result<String, Failure> {
+        Ok(serial_code::encode(self.key_of_series(series, deadline).await?, series, number).as_str().to_owned())
     }
 }
 

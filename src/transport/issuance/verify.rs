@@ -72,7 +72,14 @@ impl<N: LedgerNode> Issuance<N> {
                 Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
                 None => None,
             };
-            Ok((view.series(series)?, Ok((order, stamping))))
+            let (recovery, found) = (view.totals()?.recovery, view.series(series)?);
+            // Another serial went onto a document in its place, so nothing is known of this one.
+            let is_replaced = order.issue().is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
+            if stamping.is_none() && is_replaced && recovery.has_begun() {
+                return Ok((found, Err(v1::SerialStatus::Gap)));
+            }
+            let unconfirmed = stamping.is_none() && found.as_ref().is_some_and(|found| recovery.is_unconfirmed(&order, found));
+            Ok((found, Ok((order, stamping, unconfirmed))))
         };
         let with_keys = move |view: &N::View| {
             let (series, held) = look_up(view)?;
@@ -87,7 +94,7 @@ impl<N: LedgerNode> Issuance<N> {
             return Ok(forged());
         }
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
-        let (order, stamping) = match held {
+        let (order, stamping, unconfirmed) = match held {
             Ok(held) => held,
             Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
         };
@@ -96,13 +103,16 @@ impl<N: LedgerNode> Issuance<N> {
             response.order_id = order.id.to_string();
         }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
-        if let Some(at) = order.voided_at(number) {
-            response.set_status(v1::SerialStatus::Voided);
-            response.voided_at_ms = wire::ms(at.0);
-        } else if let Some(stamping) = stamping {
+        response.unconfirmed = unconfirmed;
+        // A receipt may have put a stamping back after its order was voided, or later than its sale.
+        if let Some(stamping) = stamping {
             response.set_status(v1::SerialStatus::Stamped);
             response.stamped_at_ms = wire::ms(stamping.at.0);
+            response.issued_at_ms = wire::ms(order.issue().map_or(stamping.at, |issue| issue.at.min(stamping.at)).0);
             response.document_matches = document == Some(stamping.document);
+        } else if let Some(at) = order.voided_at(number) {
+            response.set_status(v1::SerialStatus::Voided);
+            response.voided_at_ms = wire::ms(at.0);
         } else {
             response.set_status(v1::SerialStatus::Issued);
         }

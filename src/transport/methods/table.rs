@@ -97,6 +97,9 @@ methods! {
         pub check_stamp: client("CheckStamp", CallKind::Public, Public).get("/verify/api/{code}");
         pub get_stamp_qr: client("GetStampQr", Read, Roles(&[Portal, Verifier, Clerk])).get_image("/v1/stamps/{code}/qr");
     }
+    "stampede.v1.ReceiptService" {
+        pub(crate) redeem_receipt: client("RedeemReceipt", Stamping, Roles(&[Portal, Clerk])).post("/v1/receipts");
+    }
     "stampede.admin.v1.AdminService" {
         pub init: admin("Init", OPERATOR).served_while_behind();
         pub get_status: admin("GetStatus", Roles(&[Clerk, Auditor, Operator, Drill])).served_while_behind();

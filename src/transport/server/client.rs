@@ -12,6 +12,7 @@ use super::{ServeError, Signals, standard_services};
 use crate::limits;
 use crate::proto;
 use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
+use crate::proto::v1::receipt_service_server::ReceiptServiceServer;
 use crate::proto::v1::stamp_service_server::StampServiceServer;
 use crate::transport::admission::load_shed::{LoadShed, NodeCallbacks};
 use crate::transport::connection::http2::{self, CallResponse, headers_only_response};
@@ -30,6 +31,7 @@ use crate::transport::security::Remote;
 
 const ISSUANCE: &str = "/stampede.v1.IssuanceService/";
 const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
+const RECEIPTS: &str = "/stampede.v1.ReceiptService/";
 const STAMPS: &str = "/stampede.v1.StampService/";
 
 /// Serves the client port: issuance and stamps in gRPC and REST, the verification page, health and
@@ -81,6 +83,8 @@ fn grpc_services<N: LedgerNode>(
     let callbacks = || NodeCallbacks::new(node.clone());
     let stamps = StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
     let stamps = LoadShed::new(accepting!(stamps, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
+    let receipts = ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
+    let receipts = LoadShed::new(accepting!(receipts, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
         let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
         accepting!(service, limits::CLIENT_MESSAGE_BYTES_MAX).max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
@@ -100,6 +104,7 @@ fn grpc_services<N: LedgerNode>(
         match request.uri().path() {
             SUBMIT_STREAM => Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
             path if path.starts_with(ISSUANCE) => call(request),
+            path if path.starts_with(RECEIPTS) => receipts.call(request),
             path if path.starts_with(STAMPS) => {
                 if let Some(url) = public_url.clone().or_else(|| PublicUrl::of(&request, remote)) {
                     request.extensions_mut().insert(url);

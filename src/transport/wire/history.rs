@@ -3,8 +3,10 @@
 
 use std::iter::once;
 
-use super::{idr, key_rotation, ms, payments};
-use crate::domain::{Command, DrillId, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ReversedPayment, Rupiah};
+use super::{idr, key_rotation, ms, payments, recovery};
+use crate::domain::{
+    Command, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ReversedPayment, Rupiah,
+};
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::{admin, v1};
 use crate::storage::audit::{AuditRecord, AuditedCommand};
@@ -78,6 +80,7 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
         Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
+        Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
     }
 }
 
@@ -87,12 +90,12 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
 pub(crate) fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
-        command_events(audited, drill).into_iter().map(event)
+        command_events(audited, drill, record.ledger_time).into_iter().map(event)
     };
     (0..).zip(record.body.commands()).flat_map(of_one).collect()
 }
 
-fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event> {
+fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerTime) -> Vec<Event> {
     let (ledger, command) = audited.command.in_ledger();
     if audited.reply.replayed || ledger != drill {
         return Vec::new();
@@ -120,6 +123,7 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event
             payment_recorded(payment, *order, *amount, details.fee, outcome)
         }
         (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
+        (Command::Recovery(command), outcome) => return recovery::events(command, outcome, now),
         (_, Outcome::EntryCorrected(correction)) => {
             let voided = correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
             return once(Event::EntryCorrected(super::correction(correction))).chain(voided).collect();
@@ -153,7 +157,13 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event
     vec![event]
 }
 
-fn payment_recorded(payment: &PaymentName, order: OrderId, amount: Rupiah, fee: Rupiah, outcome: &PaymentOutcome) -> Event {
+pub(super) fn payment_recorded(
+    payment: &PaymentName,
+    order: OrderId,
+    amount: Rupiah,
+    fee: Rupiah,
+    outcome: &PaymentOutcome,
+) -> Event {
     let serials = match outcome {
         PaymentOutcome::Applied(range) => Some(super::serial_range(range, Vec::new())),
         _ => None,
@@ -183,10 +193,10 @@ fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
     once(Event::PaymentReversed(super::reversed_payment(reversed))).chain(voided).chain(settled).collect()
 }
 
-fn order_voided(order: OrderId, refund: Rupiah) -> Event {
+pub(super) fn order_voided(order: OrderId, refund: Rupiah) -> Event {
     Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: idr(refund) })
 }
 
-fn order_ended(order: &OrderId) -> admin::OrderEnded {
+pub(super) fn order_ended(order: &OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order.to_string() }
 }

@@ -7,6 +7,7 @@ pub mod deadline;
 pub mod filters;
 mod history;
 mod payments;
+pub(crate) mod recovery;
 pub(crate) mod repairs;
 pub mod validate;
 
@@ -14,6 +15,7 @@ pub(crate) use history::events;
 pub use history::logged_command;
 pub use payments::{correction, payment_state_of, reversed_payment};
 
+use crate::domain::recovery::Origin;
 use crate::domain::{
     KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason,
     Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
@@ -171,6 +173,12 @@ pub fn refund(refund: &Refund) -> v1::Refund {
 
 #[must_use]
 pub fn stamping(stamping: &Stamping) -> admin::Stamping {
+    let origin = match stamping.recovery.origin {
+        Origin::Own => admin::StampingOrigin::Unspecified,
+        Origin::Replacement => admin::StampingOrigin::Replacement,
+        Origin::Restored => admin::StampingOrigin::Restored,
+        Origin::Surplus => admin::StampingOrigin::Surplus,
+    };
     admin::Stamping {
         order_id: stamping.order.to_string(),
         document_sha256: stamping.document.as_bytes().to_vec(),
@@ -178,6 +186,12 @@ pub fn stamping(stamping: &Stamping) -> admin::Stamping {
         number: stamping.number.get(),
         position: Some(position(stamping.place)),
         stamped_at_ms: ms(stamping.at.0),
+        origin: origin.into(),
+        other_serials: stamping
+            .serials()
+            .skip(1)
+            .map(|(series, number)| admin::StampSerial { series_code: series.to_string(), number: number.get() })
+            .collect(),
     }
 }
 
@@ -207,6 +221,9 @@ pub fn series(series: &Series) -> admin::Series {
         opened: Some(position(series.opened)),
         voided: series.voided,
         gaps: series.gaps.iter().copied().map(serial_gap).collect(),
+        ceiling: series.recovery.ceiling,
+        replacements: series.recovery.replacements,
+        restored: series.recovery.restored,
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod index_repair;
 mod indexes;
+mod recovery;
 
 use std::ops::ControlFlow;
 

@@ -62,6 +62,7 @@ pub(super) fn recorded(json: Object) -> Parsed<v1::RecordPaymentResponse> {
         receipt: json.message("receipt", receipt)?,
         outcome: payment_outcome(json)?,
         serials: json.message("serials", serials)?,
+        recovery_receipt: String::new(),
     })
 }
 
@@ -75,6 +76,7 @@ pub(super) fn voided(json: Object) -> Parsed<v1::VoidOrderResponse> {
 
 pub(super) fn stamped(json: Object) -> Parsed<v1::StampDocumentResponse> {
     Ok(v1::StampDocumentResponse {
+        recovery_receipt: String::new(),
         receipt: json.message("receipt", receipt)?,
         series_code: json.get("series_code")?,
         number: json.get("number")?,

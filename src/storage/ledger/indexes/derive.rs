@@ -2,7 +2,7 @@
 //! `entry_writer` and `IndexWriter` leave after each entry.
 
 use super::issued::Entry;
-use super::{stamping_without_order, unapplied_key};
+use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::domain::Order;
 use crate::storage::StorageError;
 use crate::storage::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
@@ -60,9 +60,10 @@ pub(super) fn for_each_entry(
         if order.as_ref().is_none_or(|order| order.id != stamping.order) {
             order = view::order(records, stamping.order)?;
         }
-        let account = &order.as_ref().ok_or_else(stamping_without_order)?.account;
-        add(keys::account_stamping(account, stamping.document, stamping.place), stamping.order.as_bytes())?;
-        add(keys::document(stamping.series, stamping.number), stamping.document.as_bytes())
+        let order = order.as_ref().ok_or_else(stamping_without_order)?;
+        holder_keys(order, &stamping).try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
+        add(keys::account_stamping(&order.account, stamping.document, stamping.place), stamping.order.as_bytes())?;
+        stamping.serials().try_for_each(|(series, number)| add(keys::document(series, number), stamping.document.as_bytes()))
     })
 }
 

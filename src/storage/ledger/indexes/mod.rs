@@ -69,7 +69,11 @@ impl IndexWriter {
     pub(super) fn finish(self, store: &WriteBehind) -> Result<(), StorageError> {
         for (drill, stamping) in self.stampings {
             let order = view::order(&Records { source: store, drill }, stamping.order)?;
-            add_stamping(store.buffer(), drill, &order.ok_or_else(stamping_without_order)?.account, &stamping);
+            let order = order.ok_or_else(stamping_without_order)?;
+            add_stamping(store.buffer(), drill, &order.account, &stamping);
+            for key in holder_keys(&order, &stamping) {
+                store.buffer().put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
+            }
         }
         for of_ledger in self.spent.chunk_by(|one, next| one.0 == next.0) {
             let spent = of_ledger.iter().map(|(_, account, issued)| (account, *issued));
@@ -77,6 +81,13 @@ impl IndexWriter {
         }
         Ok(())
     }
+}
+
+/// After a restore, a stamping may have serials outside its order's range. Each is a range of its own
+/// in the index of holders.
+fn holder_keys(order: &Order, stamping: &Stamping) -> impl Iterator<Item = Vec<u8>> {
+    let outside = stamping.serials().filter(|(series, number)| !order.holds(*series, *number));
+    outside.map(|(series, number)| keys::holder(series, number))
 }
 
 fn stamping_without_order() -> StorageError {

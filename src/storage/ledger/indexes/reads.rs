@@ -6,7 +6,7 @@ use super::issued::UnusedOrders;
 use crate::domain::{AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode, Stamping};
 use crate::limits;
 use crate::planted::Bug;
-use crate::storage::codec::{corrupt, decode_payment};
+use crate::storage::codec::{corrupt, decode_payment, decode_stamping};
 use crate::storage::files::rocks;
 use crate::storage::ledger::source::{ReadSource, Records};
 use crate::storage::ledger::view::{self, RocksView};
@@ -73,12 +73,17 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn stampings_of_order(&self, order: &Order, limit: usize) -> Result<Vec<Stamping>, StorageError> {
-        let used = (0..order.stamped()).filter_map(|nth| order.stamp_number(nth));
-        let stamping = |number| {
-            let found = self.document(order.series, number)?.map_or(Ok(None), |document| self.stamping(order.id, document))?;
-            found.ok_or_else(|| corrupt("documents index", format_args!("lacks a used stamp of order {}", order.id)))
-        };
-        used.take(limit).map(stamping).collect()
+        let [first, last] = [0, u8::MAX].map(|byte| keys::stamping(order.id, DocumentDigest::from_bytes([byte; 32])));
+        let (mut cursor, mut found) = (self.records().range(first, keys::successor(&last)), Vec::new());
+        cursor.seek_to_first();
+        while let Some(bytes) = cursor.value() {
+            found.push(decode_stamping(bytes)?);
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("read the ledger"))?;
+        found.sort_by_key(|stamping| stamping.place);
+        found.truncate(limit);
+        Ok(found)
     }
 
     /// Returns up to `size` matching orders of an account, newest first, starting with the one that

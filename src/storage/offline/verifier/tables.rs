@@ -12,6 +12,7 @@ use crate::domain::{
 use crate::limits::VERIFY_VIOLATIONS_MAX;
 use crate::storage::codec::{
     corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
+    encode_stamping,
 };
 use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerScan, StorageError};
@@ -98,8 +99,9 @@ impl Tables for DiskTables<'_> {
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Stampings, |_, value| {
-                let Stamping { series, number, .. } = decode_stamping(value)?;
-                insert([series.as_str().as_bytes(), &number.get().to_be_bytes()].concat(), value)
+                decode_stamping(value)?.for_each_serial().try_for_each(|it| {
+                    insert([it.series.as_str().as_bytes(), &it.number.get().to_be_bytes()].concat(), &encode_stamping(&it))
+                })
             })
         };
         sorted(self.dir, fill, |_, value| decode_stamping(value))

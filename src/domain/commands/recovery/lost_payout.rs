@@ -1,0 +1,70 @@
+//! `RecordLostPayout`: records a transfer to a buyer that the lost history may have made.
+//!
+//! It settles the refund that is due. If none is due, the lost history may have voided the order,
+//! so a transfer of what a void owes voids it again. Any other transfer is money that went back,
+//! and is recorded as a reversal.
+
+use super::{Draft, Step};
+use crate::domain::commands::{find_payment, policy_in_force, reverse_payment, settle_refund, void_order};
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
+use crate::domain::payment::{Payment, ReversalKind, ReversedAmount};
+use crate::domain::recovery::RecoveryOutcome;
+use crate::domain::refund::RefundReason;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    if !view.totals()?.recovery.has_begun() {
+        return Ok(Decision::refused(step.place, Refusal::NotRestored));
+    }
+    let Some(payment) = find_payment(view, step, name)? else {
+        return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
+    };
+    let is_reversal = payment.reversals.iter().any(|reversal| reversal.reference == *reference);
+    let is_refund = view.refund(&payment.name)?.is_some_and(|refund| refund.settled.is_some() || refund.amount == amount);
+    let mut decision = if is_refund && !is_reversal {
+        settle_refund::settle(view, step, &payment.name, amount, reference)?
+    } else if let Some(decision) = void_and_settle(view, step, &payment, amount, reference)?.filter(|_| !is_reversal) {
+        decision
+    } else {
+        reverse_payment::decide(view, step, &payment.name, reference, ReversalKind::Refund, ReversedAmount::Part(amount))?
+    };
+    if let Some(Change::Totals(totals)) = decision.changes.last_mut() {
+        totals.recovery.counts.lost_payouts += 1;
+    }
+    Ok(decision)
+}
+
+/// Returns `None` unless the payment's order is unused, and a void of it owes exactly `amount`.
+fn void_and_settle<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &Payment,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Option<Decision>, V::Error> {
+    let order = view.order(payment.order)?.filter(|order| order.is_issued() && order.stamped() == 0);
+    let Some((issue, order)) =
+        order.and_then(|order| Some((order.issue().filter(|it| it.place == payment.recorded)?.clone(), order)))
+    else {
+        return Ok(None);
+    };
+    let policy = policy_in_force(view, &view.totals()?)?;
+    for reason in [RefundReason::Void, RefundReason::SellerFault] {
+        let mut draft = Draft::new(view);
+        let voided = void_order::void(view, step, order.clone(), issue.clone(), reason, policy)?;
+        if draft.take(voided)? == (Outcome::OrderVoided { refund: amount }) {
+            let settled = settle_refund::settle(&draft.view, step, &payment.name, amount, reference)?;
+            draft.take(settled)?;
+            let outcome = RecoveryOutcome::VoidedAndSettled { order: order.id };
+            return Ok(Some(Decision::done(step.place, outcome.into(), draft.changes)));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,96 @@
+//! Commands of a recovery and of serial leases, and the hold on all others.
+
+mod lost_payout;
+mod phases;
+mod restore_sale;
+mod restore_stamping;
+mod set_leases;
+
+use super::Step;
+use crate::domain::command::Command;
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::{LedgerView, Overlay};
+use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
+
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &RecoveryCommand) -> Result<Decision, V::Error> {
+    match command {
+        RecoveryCommand::Begin(terms) => phases::begin(view, step, *terms),
+        RecoveryCommand::Resume => phases::resume(view, step),
+        RecoveryCommand::Finish => phases::finish(view, step),
+        RecoveryCommand::RestoreSale(sale) => restore_sale::decide(view, step, sale),
+        RecoveryCommand::RestoreStamping(stamping) => restore_stamping::decide(view, step, *stamping),
+        RecoveryCommand::ReapplyPayment { payment } => restore_sale::reapply(view, step, payment),
+        RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
+            lost_payout::decide(view, step, payment, *amount, reference)
+        }
+        RecoveryCommand::SetLeases(change) => set_leases::decide(view, step, change),
+    }
+}
+
+/// Refuses a command that a rehearsal or a hold does not admit. It refuses repeats too, because
+/// their replies have genuine codes.
+pub(super) fn refusal<V: LedgerView>(view: &V, command: &Command) -> Result<Option<Refusal>, V::Error> {
+    let is_traffic = match command {
+        Command::PlaceOrder { .. }
+        | Command::RecordPayment { .. }
+        | Command::RecordDetailedPayment { .. }
+        | Command::ReversePayment { .. }
+        | Command::CancelOrder { .. }
+        | Command::VoidOrder { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampDocument { .. }
+        | Command::StampFromAccount { .. } => true,
+        Command::SettleRefund { .. } => false,
+        Command::Recovery(command) => match **command {
+            RecoveryCommand::ReapplyPayment { .. } => true,
+            RecoveryCommand::RestoreSale(_)
+            | RecoveryCommand::RestoreStamping(_)
+            | RecoveryCommand::RecordLostPayout { .. } => false,
+            RecoveryCommand::Begin(_) | RecoveryCommand::Resume | RecoveryCommand::Finish | RecoveryCommand::SetLeases(_) => {
+                return Ok(None);
+            }
+        },
+        Command::OpenSeries(_)
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
+        | Command::CorrectEntry { .. }
+        | Command::Attributed(_)
+        | Command::Drill(_) => return Ok(None),
+    };
+    let terms = view.totals()?.recovery.terms;
+    let held = (is_traffic && terms.holds_traffic).then_some(Refusal::TrafficHeld);
+    Ok(terms.is_rehearsal.then_some(Refusal::Rehearsal).or(held))
+}
+
+fn done() -> Outcome {
+    RecoveryOutcome::Done.into()
+}
+
+/// The changes so far of a command that consists of several others. Later steps read `view`.
+struct Draft<'a, V> {
+    view: Overlay<'a, V>,
+    changes: Vec<Change>,
+}
+
+impl<'a, V: LedgerView> Draft<'a, V> {
+    fn new(base: &'a V) -> Self {
+        Self { view: Overlay::new(base), changes: Vec::new() }
+    }
+
+    fn add(&mut self, changes: impl IntoIterator<Item = Change>) -> Result<(), V::Error> {
+        for change in changes {
+            self.view.absorb(change.clone())?;
+            self.changes.push(change);
+        }
+        Ok(())
+    }
+
+    /// Adds the changes of a step, and returns its outcome.
+    fn take(&mut self, decision: Decision) -> Result<Outcome, V::Error> {
+        self.add(decision.changes)?;
+        Ok(decision.reply.outcome)
+    }
+}

@@ -1,0 +1,201 @@
+//! `RestoreSale` and `ReapplyPayment`: complete a sale whose steps a restore has lost or reordered.
+//!
+//! A receipt gives the order the serials that it had, which lie in a gap. If the order has been
+//! issued since, it keeps those stamps. In that case, or if it was placed again on other terms or
+//! was cancelled, a payment that the ledger lacks is recorded by the ordinary rules.
+
+use super::{Draft, Step, done};
+use crate::domain::commands::record_payment::{self, Report};
+use crate::domain::commands::{correct_entry, find_payment};
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber};
+use crate::domain::order::{Issue, Order, OrderState};
+use crate::domain::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
+use crate::domain::recovery::{LostSale, RecoveryOutcome, SaleEffects};
+use crate::domain::series::{SerialRange, Series};
+
+/// The reason of the correction with which a refund becomes stamps. It is stored.
+const REASON: &str = "its order was lost in a restore";
+
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(series) = view.series(sale.serials.series)? else { return refused(Refusal::SeriesUnknown) };
+    let known = view.order(sale.order)?;
+    let is_known = known.is_some();
+    let Some(order) = known.or_else(|| Some(expired_order(step, sale, sale.account.clone()?, &series))) else {
+        return refused(Refusal::OrderUnknown);
+    };
+    if sale.account.as_ref().is_some_and(|account| *account != order.account) {
+        return refused(Refusal::ReceiptConflict);
+    }
+    let report = Report { name: &sale.payment, order: sale.order, amount: sale.amount, details: &sale.details };
+    let found = record_payment::find_recorded(view, step, &report)?;
+    let is_its_issue =
+        |issue: &&Issue| order.serials() == Some(sale.serials) || issue.paid_by == sale.payment || found.is_some();
+    if let Some(issue) = order.issue().filter(is_its_issue) {
+        return Ok(Decision::replayed(issue.place, done()));
+    }
+    let price = series.face_value.times(sale.serials.quantity);
+    let claim = claim(view, &series, sale.serials, sale.order)?;
+    let is_priced = sale.amount.minus(sale.details.fee) == price;
+    let is_of_other_order = found.as_ref().is_some_and(|payment| payment.order != sale.order);
+    if !view.totals()?.recovery.has_begun() || !is_priced || is_of_other_order || claim == Claim::Other {
+        return refused(Refusal::ReceiptConflict);
+    }
+
+    let is_same_order = (order.series, order.quantity) == (sale.serials.series, sale.serials.quantity);
+    let is_payable = matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
+    let serials = Some(sale.serials).filter(|_| is_same_order && is_payable && claim == Claim::None);
+    let mut draft = Draft::new(view);
+    let mut effects = SaleEffects { order: order.id, placed: None, corrected: None, recorded: None };
+    if !is_known {
+        let mut totals = view.totals()?;
+        totals.count_order(None, &order);
+        effects.placed = Some(order.amount);
+        draft.add([Change::Order(order), Change::Totals(totals)])?;
+    }
+    let recorded = match found {
+        None => record(&mut draft, step, &report, serials, &mut effects)?,
+        Some(payment) if serials.is_some() && is_waiting(view, &payment)? && pays(&payment, sale, price) => {
+            record_again(&mut draft, step, &payment, payment.amount.minus(price), serials, &mut effects)?
+        }
+        // Its money has gone back, or is owed for another reason.
+        Some(payment) if is_known => return Ok(Decision::replayed(payment.recorded, done())),
+        Some(_) => Ok(()),
+    };
+    if let Err(refusal) = recorded {
+        return refused(refusal);
+    }
+    let mut totals = draft.view.totals()?;
+    if serials.is_some() && is_issue(&effects) {
+        let counts = &mut totals.recovery.counts;
+        counts.sales_restored += 1;
+        counts.unconfirmed_stamps += u64::from(sale.serials.quantity.get());
+        counts.unconfirmed_value = counts.unconfirmed_value.plus(price);
+    }
+    draft.changes.push(Change::Totals(totals));
+    Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
+}
+
+/// Refused unless it issues the order, so the payment is never left with another reason.
+pub(super) fn reapply<V: LedgerView>(view: &V, step: Step, name: &PaymentName) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(payment) = find_payment(view, step, name)? else { return refused(Refusal::PaymentUnknown) };
+    let is_early = view.totals()?.recovery.open.is_some_and(|open| payment.recorded.log_index > open.since_index);
+    if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)? {
+        return refused(Refusal::RefundUnknown);
+    }
+    let mut draft = Draft::new(view);
+    let mut effects = SaleEffects { order: payment.order, placed: None, corrected: None, recorded: None };
+    // A notification may list a fee that the seller bears. Only the order shows that.
+    let is_price = view.order(payment.order)?.is_some_and(|order| order.amount == payment.amount);
+    let fee = if is_price { Rupiah::ZERO } else { payment.fee };
+    if let Err(refusal) = record_again(&mut draft, step, &payment, fee, None, &mut effects)? {
+        return refused(refusal);
+    }
+    if !is_issue(&effects) {
+        return refused(Refusal::OrderNotIssued);
+    }
+    let mut totals = draft.view.totals()?;
+    totals.recovery.counts.payments_reapplied += 1;
+    draft.changes.push(Change::Totals(totals));
+    Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
+}
+
+/// An expired order reserves nothing, so a sealed series can take it.
+fn expired_order(step: Step, sale: &LostSale, account: AccountId, series: &Series) -> Order {
+    Order {
+        id: sale.order,
+        account,
+        series: series.code,
+        quantity: sale.serials.quantity,
+        amount: series.face_value.times(sale.serials.quantity),
+        placed: step.place,
+        placed_at: step.now,
+        expires_at: step.now,
+        state: OrderState::Expired { place: step.place, at: step.now },
+        revoked: None,
+    }
+}
+
+/// To whom the ledger has given any of some serials.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Claim {
+    None,
+    /// Only to documents of the order that asks.
+    Own,
+    Other,
+}
+
+pub(super) fn claim<V: LedgerView>(view: &V, series: &Series, serials: SerialRange, order: OrderId) -> Result<Claim, V::Error> {
+    let mut claim = Claim::None;
+    for number in serials.numbers() {
+        let is_unissued = series.is_skipped(number) || (series.next_number()..series.end_number()).contains(&number);
+        let Some(number) = StampNumber::new(number).ok().filter(|_| is_unissued) else { return Ok(Claim::Other) };
+        match view.holder(series.code, number)? {
+            Some(holder) if holder != order => return Ok(Claim::Other),
+            Some(_) => claim = Claim::Own,
+            None => {}
+        }
+    }
+    Ok(claim)
+}
+
+/// Whether the payment issued nothing, and all of its money is still here.
+fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
+    let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
+    Ok(is_unapplied && payment.reversals.is_empty() && view.refund(&payment.name)?.is_some_and(|it| it.settled.is_none()))
+}
+
+/// Whether the recorded amount is that of the sale. A statement may have given it without its fee,
+/// or without naming the fee.
+fn pays(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
+    payment.amount == sale.amount || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)
+}
+
+const fn is_issue(effects: &SaleEffects) -> bool {
+    matches!(effects.recorded, Some((.., PaymentOutcome::Applied(_))))
+}
+
+fn record<V: LedgerView>(
+    draft: &mut Draft<'_, V>,
+    step: Step,
+    report: &Report<'_>,
+    serials: Option<SerialRange>,
+    effects: &mut SaleEffects,
+) -> Result<Result<(), Refusal>, V::Error> {
+    let decision = record_payment::record_new(&draft.view, step, report, serials)?;
+    Ok(match draft.take(decision)? {
+        Outcome::PaymentRecorded(outcome) => {
+            effects.recorded = Some((report.name.clone(), report.amount, report.details.fee, outcome));
+            Ok(())
+        }
+        other => Err(refusal_of(&other)),
+    })
+}
+
+/// Undoes the record of a payment as a refund due, and records the payment again with this fee.
+fn record_again<V: LedgerView>(
+    draft: &mut Draft<'_, V>,
+    step: Step,
+    payment: &Payment,
+    fee: Rupiah,
+    serials: Option<SerialRange>,
+    effects: &mut SaleEffects,
+) -> Result<Result<(), Refusal>, V::Error> {
+    let reason = CorrectionReason::new(REASON).expect("one short line");
+    let decision = correct_entry::decide(&draft.view, step, &payment.name, payment.recorded, &reason)?;
+    let correction = match draft.take(decision)? {
+        Outcome::EntryCorrected(correction) => *correction,
+        other => return Ok(Err(refusal_of(&other))),
+    };
+    effects.corrected = Some(correction);
+    let details = PaymentDetails { fee, ..payment.details() };
+    let report = Report { name: &payment.name, order: payment.order, amount: payment.amount, details: &details };
+    record(draft, step, &report, serials, effects)
+}
+
+fn refusal_of(outcome: &Outcome) -> Refusal {
+    if let Outcome::Refused(refusal) = outcome { *refusal } else { unreachable!("a step has its own outcome, or is refused") }
+}

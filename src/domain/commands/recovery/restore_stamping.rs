@@ -1,0 +1,79 @@
+//! `RestoreStamping`: puts a code back on the document that it is printed on.
+//!
+//! It uses one of the order's stamps. If the buyer has used or lost them all meanwhile, the document
+//! still verifies, and the stamp counts as a loss. If the document has been stamped again, it has
+//! already used a stamp, and keeps both codes.
+
+use super::restore_sale::{Claim, claim};
+use super::{Step, done};
+use crate::domain::commands::series_of_order;
+use crate::domain::decision::{Change, Decision, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::order::{Order, OrderState};
+use crate::domain::recovery::{LostStamping, Origin, RecoveryCounts, StampingRecovery};
+use crate::domain::series::SerialRange;
+use crate::domain::stamping::Stamping;
+use crate::planted::RestoreBug;
+
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, lost: LostStamping) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(mut series) = view.series(lost.series)? else { return refused(Refusal::SeriesUnknown) };
+    let Some(mut order) = view.order(lost.order)? else { return refused(Refusal::OrderUnknown) };
+    let earlier = view.stamping(lost.order, lost.document)?;
+    if let Some(earlier) = earlier.filter(|earlier| earlier.serials().any(|serial| serial == (lost.series, lost.number))) {
+        return Ok(Decision::replayed(earlier.place, done()));
+    }
+    let mut totals = view.totals()?;
+    let is_unconfirmed = totals.recovery.is_unconfirmed(&order, &series_of_order(view, order.series)?);
+    let is_free = if order.holds(lost.series, lost.number) {
+        // Any other order uses its own serials, and so could use this one again.
+        is_unconfirmed && view.document(lost.series, lost.number)?.is_none()
+    } else {
+        claim(view, &series, SerialRange::one(lost.series, lost.number), order.id)? == Claim::None
+    };
+    if !totals.recovery.has_begun() || !is_free {
+        return refused(Refusal::ReceiptConflict);
+    }
+    if RestoreBug::IgnoreReceipts.is_active() {
+        return Ok(Decision::replayed(step.place, done()));
+    }
+
+    let mut changes = Vec::new();
+    let stamping = if let Some(mut earlier) = earlier {
+        let Some(free) = earlier.recovery.others.iter_mut().find(|other| other.is_none()) else {
+            return refused(Refusal::ReceiptConflict);
+        };
+        *free = Some((lost.series, lost.number));
+        earlier
+    } else {
+        let origin = use_stamp(&mut order, &mut totals.recovery.counts);
+        changes.extend((origin == Origin::Restored).then(|| Change::Order(order.clone())));
+        totals.stampings += 1;
+        let LostStamping { order, document, series, number, at } = lost;
+        let recovery = StampingRecovery { origin, ..StampingRecovery::default() };
+        Stamping { order, document, series, number, place: step.place, at: at.min(step.now), recovery }
+    };
+    if series.seal_if_reached(lost.number.get()) {
+        changes.push(Change::Series(series));
+    }
+    let counts = &mut totals.recovery.counts;
+    counts.stampings_restored += 1;
+    if is_unconfirmed {
+        counts.unconfirmed_stamps = counts.unconfirmed_stamps.saturating_sub(1);
+        counts.unconfirmed_value = counts.unconfirmed_value.minus(order.value_of(1));
+    }
+    changes.extend([Change::Stamping(stamping), Change::Totals(totals)]);
+    Ok(Decision::done(step.place, done(), changes))
+}
+
+fn use_stamp(order: &mut Order, counts: &mut RecoveryCounts) -> Origin {
+    if order.unused_stamps() > 0
+        && let OrderState::Issued { stamped, .. } = &mut order.state
+    {
+        *stamped += 1;
+        return Origin::Restored;
+    }
+    counts.surplus_stamps += 1;
+    counts.surplus_value = counts.surplus_value.plus(order.value_of(1));
+    Origin::Surplus
+}

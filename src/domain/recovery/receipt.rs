@@ -1,0 +1,214 @@
+//! Recovery receipts: text with which a caller proves a sale, or a stamping and its sale.
+//!
+//! ```text
+//! text      "sr1." base64url(sale [stamping] tag [tag])
+//! sale      has stamping(1) order(16) series(3) first(8) quantity(4) amount(8) fee(8)
+//!           account gateway payment-id exclusive-id count(1) other-id...
+//! stamping  document(32) series(3) number(8) time(8)
+//! ```
+//!
+//! Numbers are big-endian. A name has its length in one byte before it, and is empty if absent. Each
+//! part has a tag of 16 bytes over everything before the tags, made with the serial key of that
+//! part's series. So a key that has leaked forges no receipt for a later series. Receipts outlive
+//! any version of this file, and the tests freeze the format.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
+use super::{LostSale, LostStamping};
+use crate::domain::names::{
+    AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+};
+use crate::domain::order::Order;
+use crate::domain::payment::{Payment, PaymentDetails};
+use crate::domain::serial_code::{RECEIPT_TAG_BYTES, SerialKey, same_in_constant_time};
+use crate::domain::serial_keys::KeyRing;
+use crate::domain::series::{KeyCheck, SerialRange};
+use crate::limits;
+
+const PREFIX: &str = "sr1.";
+
+/// What a genuine receipt states.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Receipt {
+    pub(crate) sale: LostSale,
+    pub(crate) stamping: Option<LostStamping>,
+    /// Each part's series, and the key that made its tag. That must be the key of the series.
+    pub(crate) keys: Vec<(SeriesCode, KeyCheck)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum InvalidReceipt {
+    #[error("is not a whole recovery receipt: give the text of a response unchanged, from `sr1.` on")]
+    Malformed,
+    #[error("is altered, or was made with a serial key that this node lacks")]
+    NotOurs,
+}
+
+impl LostSale {
+    /// The sale of an issued order. `payment` is the one that issued it, unless that was corrected.
+    pub(crate) fn of(order: &Order, payment: Option<&Payment>) -> Option<Self> {
+        Some(Self {
+            order: order.id,
+            account: Some(order.account.clone()),
+            serials: order.serials()?,
+            payment: order.issue()?.paid_by.clone(),
+            amount: payment.map_or(order.amount, |payment| payment.amount),
+            details: payment.map(Payment::details).unwrap_or_default(),
+        })
+    }
+}
+
+/// Returns the receipt of a sale, or of a stamping. Each comes with the key of its series.
+pub(crate) fn encode((sale, key): (&LostSale, &SerialKey), stamping: Option<(&LostStamping, &SerialKey)>) -> String {
+    let mut bytes = Vec::with_capacity(limits::RECEIPT_BYTES_TYPICAL);
+    bytes.push(stamping.is_some().into());
+    bytes.extend(sale.order.as_bytes());
+    bytes.extend(sale.serials.series.as_bytes());
+    bytes.extend(sale.serials.first.get().to_be_bytes());
+    bytes.extend(sale.serials.quantity.get().to_be_bytes());
+    bytes.extend(sale.amount.as_idr().to_be_bytes());
+    bytes.extend(sale.details.fee.as_idr().to_be_bytes());
+    let length = |length: usize| u8::try_from(length).expect("names and their lists are short");
+    let name = |bytes: &mut Vec<u8>, name: &str| bytes.extend([length(name.len())].iter().chain(name.as_bytes()));
+    name(&mut bytes, sale.account.as_ref().map_or("", AccountId::as_str));
+    name(&mut bytes, sale.payment.gateway.as_str());
+    name(&mut bytes, sale.payment.payment_id.as_str());
+    name(&mut bytes, sale.details.exclusive_id.as_ref().map_or("", PaymentId::as_str));
+    bytes.push(length(sale.details.other_ids.len()));
+    sale.details.other_ids.iter().for_each(|id| name(&mut bytes, id.as_str()));
+    if let Some((stamping, _)) = stamping {
+        bytes.extend(stamping.document.as_bytes());
+        bytes.extend(stamping.series.as_bytes());
+        bytes.extend(stamping.number.get().to_be_bytes());
+        bytes.extend(stamping.at.0.to_be_bytes());
+    }
+    let tags = [Some(key), stamping.map(|(_, key)| key)].map(|key| key.map(|key| key.receipt_tag(&bytes)));
+    bytes.extend(tags.into_iter().flatten().flatten());
+    let mut text = PREFIX.to_owned();
+    URL_SAFE_NO_PAD.encode_string(bytes, &mut text);
+    text
+}
+
+/// Reads a receipt, which may have been wrapped or indented, and checks its tags.
+pub(crate) fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
+    let text: String = text.split_whitespace().collect();
+    let bytes =
+        text.strip_prefix(PREFIX).and_then(|text| URL_SAFE_NO_PAD.decode(text).ok()).ok_or(InvalidReceipt::Malformed)?;
+    let mut reader = Reader(&bytes);
+    let (sale, stamping) = reader.parts().ok_or(InvalidReceipt::Malformed)?;
+    let (signed, series) = (&bytes[..bytes.len() - reader.0.len()], [Some(sale.serials.series), stamping.map(|it| it.series)]);
+    let mut receipt = Receipt { sale, stamping, keys: Vec::new() };
+    for series in series.into_iter().flatten() {
+        let tag: [u8; RECEIPT_TAG_BYTES] = reader.bytes().ok_or(InvalidReceipt::Malformed)?;
+        let key = keys.keys().find(|key| same_in_constant_time(&key.receipt_tag(signed), &tag));
+        receipt.keys.push((series, key.ok_or(InvalidReceipt::NotOurs)?.key_check()));
+    }
+    if reader.0.is_empty() { Ok(receipt) } else { Err(InvalidReceipt::Malformed) }
+}
+
+/// The bytes that remain. Every value is checked as the log's codec would check it.
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn bytes<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (first, rest) = self.0.split_first_chunk()?;
+        self.0 = rest;
+        Some(*first)
+    }
+
+    fn number(&mut self) -> Option<u64> {
+        self.bytes().map(u64::from_be_bytes)
+    }
+
+    fn name(&mut self) -> Option<&'a str> {
+        let [length] = self.bytes()?;
+        let (name, rest) = self.0.split_at_checked(length.into())?;
+        self.0 = rest;
+        str::from_utf8(name).ok()
+    }
+
+    fn series(&mut self) -> Option<SeriesCode> {
+        SeriesCode::new(str::from_utf8(&self.bytes::<3>()?).ok()?).ok()
+    }
+
+    fn parts(&mut self) -> Option<(LostSale, Option<LostStamping>)> {
+        let [has_stamping @ (0 | 1)] = self.bytes::<1>()? else { return None };
+        let sale = self.sale()?;
+        if has_stamping == 0 {
+            return Some((sale, None));
+        }
+        let (order, document) = (sale.order, DocumentDigest::from_bytes(self.bytes()?));
+        let (series, number) = (self.series()?, StampNumber::new(self.number()?).ok()?);
+        Some((sale, Some(LostStamping { order, document, series, number, at: LedgerTime(self.number()?) })))
+    }
+
+    fn sale(&mut self) -> Option<LostSale> {
+        let (order, series) = (OrderId::from_bytes(self.bytes()?), self.series()?);
+        let first = StampNumber::new(self.number()?).ok()?;
+        let serials = SerialRange { series, first, quantity: Quantity::new(u32::from_be_bytes(self.bytes()?)).ok()? };
+        StampNumber::new(serials.numbers().last()?).ok()?;
+        let (amount, fee) = (Rupiah::payment(self.number()?.try_into().ok()?).ok()?, Rupiah::from_idr(self.number()?));
+        let account = Some(self.name()?).filter(|name| !name.is_empty()).map(AccountId::new).transpose().ok()?;
+        let payment = PaymentName { gateway: Gateway::new(self.name()?).ok()?, payment_id: PaymentId::new(self.name()?).ok()? };
+        let exclusive_id = Some(self.name()?).filter(|name| !name.is_empty()).map(PaymentId::new).transpose().ok()?;
+        let [count] = self.bytes()?;
+        let other_ids = (0..count).map(|_| PaymentId::new(self.name()?).ok()).collect::<Option<_>>()?;
+        let details = PaymentDetails { fee, other_ids, exclusive_id };
+        details.check(amount).ok()?;
+        Some(LostSale { order, account, serials, payment, amount, details })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEYS: [SerialKey; 2] = [SerialKey::from_bytes([1; 32]), SerialKey::from_bytes([2; 32])];
+
+    fn parts() -> (LostSale, LostStamping) {
+        let (order, id) = (OrderId::from_bytes([7; 16]), |id| PaymentId::new(id).unwrap());
+        let (first, number) = (StampNumber::new(40).unwrap(), StampNumber::new(900).unwrap());
+        let sale = LostSale {
+            order,
+            account: Some(AccountId::new("buyer").unwrap()),
+            serials: SerialRange { series: SeriesCode::new("A24").unwrap(), first, quantity: Quantity::new(2).unwrap() },
+            payment: PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: id("p1") },
+            amount: Rupiah::from_idr(22_500),
+            details: PaymentDetails { fee: Rupiah::from_idr(2_500), other_ids: vec![id("o1")], exclusive_id: Some(id("t1")) },
+        };
+        let (document, series) = (DocumentDigest::from_bytes([9; 32]), SeriesCode::new("B24").unwrap());
+        (sale, LostStamping { order, document, series, number, at: LedgerTime(1_725_498_000_000) })
+    }
+
+    fn both_keys() -> KeyRing {
+        let mut ring = KeyRing::new(KEYS[0].clone());
+        ring.insert(KEYS[1].clone());
+        ring
+    }
+
+    #[test]
+    fn format_is_frozen_and_survives_wrapping() {
+        let (sale, stamping) = parts();
+        let text = encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])));
+        assert_eq!(text, "FROZEN");
+        let keys = vec![(sale.serials.series, KEYS[0].key_check()), (stamping.series, KEYS[1].key_check())];
+        let wrapped = format!(" {}\r\n  {}\n", &text[..70], &text[70..]);
+        assert_eq!(decode(&wrapped, &both_keys()), Ok(Receipt { sale, stamping: Some(stamping), keys }));
+    }
+
+    #[test]
+    fn altered_or_shortened_receipt_is_refused() {
+        let (sale, stamping) = parts();
+        for text in [encode((&sale, &KEYS[0]), None), encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])))] {
+            assert!(decode(&text, &both_keys()).is_ok());
+            assert!(decode(&format!("{text}AAAA"), &both_keys()).is_err());
+            for at in 0..text.len() {
+                let other = if &text[at..=at] == "A" { "Q" } else { "A" };
+                assert!(decode(&format!("{}{other}{}", &text[..at], &text[at + 1..]), &both_keys()).is_err(), "{at}");
+                assert!(decode(&text[..at], &both_keys()).is_err(), "{at}");
+            }
+            assert_eq!(decode(&text, &KeyRing::new(KEYS[1].clone())), Err(InvalidReceipt::NotOurs));
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Recovery receipts: their place in responses, and `stampede.v1.ReceiptService`, which puts a lost
+//! sale or stamping back with one.
+
+use std::time::{Duration, Instant};
+
+use tonic::{Request, Response, Status};
+
+use super::Issuance;
+use crate::consensus::Consistency;
+use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, receipt};
+use crate::domain::{
+    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, PaymentDetails, Refusal, Reply,
+    SerialRange, SeriesCode,
+};
+use crate::proto::v1;
+use crate::proto::v1::receipt_service_server::ReceiptService;
+use crate::storage::StorageError;
+use crate::transport::errors::Failure;
+use crate::transport::handler::{Handler, unexpected_reply};
+use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::Rights;
+use crate::transport::wire::{self, deadline, validate};
+
+const FIELD: &str = "recovery_receipt";
+
+/// Returns the sale of an order, if it has been issued.
+pub(super) fn sale_of<V: LedgerView>(view: &V, order: &Order) -> Result<Option<LostSale>, V::Error> {
+    let Some(issue) = order.issue() else { return Ok(None) };
+    // After a correction, the name is free or belongs to a later payment.
+    let payment = view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
+    Ok(LostSale::of(order, payment.as_ref()))
+}
+
+/// Returns the sale that a payment made. It needs no read, and so lacks the account.
+pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
+    let (payment, order, amount, details) = match command.action() {
+        Command::RecordPayment { payment, order, amount } => (payment, order, amount, PaymentDetails::default()),
+        Command::RecordDetailedPayment { payment, order, amount, details } => (payment, order, amount, (**details).clone()),
+        _ => return None,
+    };
+    Some(LostSale { order: *order, account: None, serials, payment: payment.clone(), amount: *amount, details })
+}
+
+impl<N: LedgerNode> Handler<N> {
+    /// A drill's ledger gives no receipts, because test stamps need none.
+    pub(super) async fn receipt_of_sale(&self, sale: Option<LostSale>, deadline: Instant) -> Result<String, Failure> {
+        let Some(sale) = sale.filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
+        Ok(receipt::encode((&sale, self.key_of_series(sale.serials.series, deadline).await?), None))
+    }
+
+    /// Returns the receipt of the sale that a payment made, at `executed`.
+    pub(super) async fn receipt_of_payment(
+        &self,
+        mut sale: Option<LostSale>,
+        executed: v1::Receipt,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
+        // A repeat may state the amount without its fee, or without naming the fee.
+        if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none()) {
+            let order = sale.order;
+            let look_up = move |view: &N::View| view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order));
+            let log_index = executed.position.unwrap_or_default().log_index;
+            if let Some(recorded) = self.read_after_write(log_index, deadline, look_up).await? {
+                (sale.amount, sale.details.fee) = (recorded.amount, recorded.details.fee);
+            }
+        }
+        self.receipt_of_sale(sale, deadline).await
+    }
+
+    /// Returns the receipt of a stamping that was made at `log_index`. It is built from the records,
+    /// so a repeat gets the same one.
+    pub(super) async fn receipt_of_stamping(
+        &self,
+        (order, document): (OrderId, DocumentDigest),
+        log_index: u64,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
+        if self.drill().is_some() {
+            return Ok(String::new());
+        }
+        let look_up = move |view: &N::View| {
+            let sale = view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order))?;
+            Ok(sale.zip(view.stamping(order, document)?))
+        };
+        // Only a stamping that a receipt has put back can lack its sale.
+        let Some((sale, it)) = self.read_after_write(log_index, deadline, look_up).await? else { return Ok(String::new()) };
+        let stamping = LostStamping { order, document, series: it.series, number: it.number, at: it.at };
+        let sale_key = self.key_of_series(sale.serials.series, deadline).await?;
+        Ok(receipt::encode((&sale, sale_key), Some((&stamping, self.key_of_series(it.series, deadline).await?))))
+    }
+
+    /// Checks that each part of a receipt was made with the key of its series, and that its order has
+    /// not gone to another account. The ledger cannot see either for a stamping.
+    async fn check_receipt(
+        &self,
+        sale: &LostSale,
+        keys: Vec<(SeriesCode, KeyCheck)>,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<(), Failure> {
+        let order = sale.order;
+        let look_up = move |view: &N::View| {
+            let is_right =
+                |(code, key): &(SeriesCode, KeyCheck)| Ok(view.series(*code)?.map(|series| series.key_check == *key));
+            let are_right = keys.iter().map(is_right).collect::<Result<Option<Vec<_>>, StorageError>>()?;
+            Ok((are_right, view.order(order)?.map(|order| order.account)))
+        };
+        let (_, (are_right, account)) = self.read(Consistency::Linearizable, within, look_up).await?;
+        if are_right.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?.contains(&false) {
+            return Err(Failure::invalid(FIELD, "was not made with the key of its series"));
+        }
+        match account.filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account)) {
+            Some(account) if rights.sees_account(&account) => Err(Failure::refused(Refusal::ReceiptConflict, None)),
+            Some(_) => Err(Failure::refused(Refusal::OrderUnknown, None)),
+            None => Ok(()),
+        }
+    }
+
+    async fn redeem(
+        &self,
+        request: &v1::RedeemReceiptRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::RedeemReceiptResponse, Failure> {
+        let deadline = Instant::now() + within;
+        let decoded = receipt::decode(&request.recovery_receipt, self.keys());
+        let receipt::Receipt { mut sale, stamping, keys } = decoded.map_err(|invalid| Failure::invalid(FIELD, invalid))?;
+        if !request.account_id.is_empty() {
+            let given = validate::account_id(&request.account_id)?;
+            if *sale.account.get_or_insert_with(|| given.clone()) != given {
+                return Err(Failure::invalid("account_id", "differs from the one in the receipt: leave it empty"));
+            }
+        }
+        let order_id = sale.order.to_string();
+        let commands = [Some(RecoveryCommand::RestoreSale(sale.clone())), stamping.map(RecoveryCommand::RestoreStamping)];
+        let commands =
+            commands.into_iter().flatten().map(|command| rights.attribute(command.into())).collect::<Result<_, _>>()?;
+        self.check_receipt(&sale, keys, rights, within).await?;
+        let submitted = self.submit(commands, deadline.saturating_duration_since(Instant::now())).await?;
+        let receipt_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
+        for reply in &submitted.replies {
+            if let Outcome::Refused(refusal) = reply.outcome {
+                return Err(Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id));
+            }
+        }
+        let receipt = submitted.replies.last().map(receipt_of).ok_or_else(unexpected_reply)?;
+        let mut code = String::new();
+        if let Some(LostStamping { series, number, .. }) = stamping {
+            code = self.code_of(series, number, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
+        }
+        Ok(v1::RedeemReceiptResponse { receipt: Some(receipt), order_id, code })
+    }
+}
+
+#[tonic::async_trait]
+impl<N: LedgerNode> ReceiptService for Issuance<N> {
+    async fn redeem_receipt(
+        &self,
+        request: Request<v1::RedeemReceiptRequest>,
+    ) -> Result<Response<v1::RedeemReceiptResponse>, Status> {
+        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let redeemed = async { Ok(Response::new(self.handler.redeem(request.get_ref(), &rights, within).await?)) };
+        self.calls.redeem_receipt.count(redeemed).await
+    }
+}

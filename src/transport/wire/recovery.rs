@@ -1,0 +1,106 @@
+//! The commands of a recovery on the wire. Their events are those of the ordinary commands that they
+//! stand for, so a consumer needs to know nothing of them.
+
+use super::history::{order_ended, order_voided, payment_recorded};
+use super::{correction, idr, ms, payment_name, payments, serial_range};
+use crate::domain::recovery::{LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects};
+use crate::domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
+use crate::proto::admin;
+use crate::proto::admin::ledger_event::Event;
+use crate::proto::admin::recovery_command::Command as Logged;
+
+pub(crate) const fn terms(terms: RecoveryTerms) -> admin::RecoveryTerms {
+    let RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key } = terms;
+    admin::RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key }
+}
+
+pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
+    let command = match command {
+        RecoveryCommand::Begin(begun) => Logged::Begin(terms(*begun)),
+        RecoveryCommand::Resume => Logged::Resume(admin::ResumeTrafficRequest::default()),
+        RecoveryCommand::Finish => Logged::Finish(admin::FinishRecoveryRequest::default()),
+        RecoveryCommand::RestoreSale(sale) => Logged::RestoreSale(admin::LostSale {
+            payment: Some(payments::record_request(&sale.payment, sale.order, sale.amount, &sale.details)),
+            account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
+            serials: Some(serial_range(&sale.serials, Vec::new())),
+        }),
+        RecoveryCommand::RestoreStamping(stamping) => Logged::RestoreStamping(admin::LostStamping {
+            order_id: stamping.order.to_string(),
+            document_sha256: stamping.document.as_bytes().to_vec(),
+            series_code: stamping.series.to_string(),
+            number: stamping.number.get(),
+            stamped_at_ms: ms(stamping.at.0),
+        }),
+        RecoveryCommand::ReapplyPayment { payment } => Logged::ReapplyPayment(payment_name(payment)),
+        RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
+            Logged::RecordLostPayout(admin::RecordLostPayoutRequest {
+                gateway: payment.gateway.to_string(),
+                payment_id: payment.payment_id.to_string(),
+                amount_idr: idr(*amount),
+                reference: reference.to_string(),
+            })
+        }
+        RecoveryCommand::SetLeases(change) => {
+            let ceiling = |(series, ceiling): &(SeriesCode, u64)| admin::SeriesCeiling {
+                series_code: series.to_string(),
+                ceiling: *ceiling,
+            };
+            Logged::SetLeases(admin::LeaseChange {
+                revision: change.revision,
+                target: change.target.as_deref().unwrap_or_default().to_owned(),
+                record: change.record,
+                ceilings: change.ceilings.iter().map(ceiling).collect(),
+            })
+        }
+    };
+    admin::RecoveryCommand { command: Some(command) }
+}
+
+/// Returns the events of a command that took effect at `now`, unless it was a reversal.
+pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTime) -> Vec<Event> {
+    let outcome = if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };
+    match (command, outcome) {
+        (RecoveryCommand::RestoreSale(sale), RecoveryOutcome::Sold(effects)) => sale_events(Some(sale), effects, now),
+        (_, RecoveryOutcome::Sold(effects)) => sale_events(None, effects, now),
+        (RecoveryCommand::RestoreStamping(stamping), _) => vec![Event::DocumentStamped(admin::DocumentStamped {
+            order_id: stamping.order.to_string(),
+            document_sha256: stamping.document.as_bytes().to_vec(),
+            series_code: stamping.series.to_string(),
+            number: stamping.number.get(),
+        })],
+        (RecoveryCommand::RecordLostPayout { payment, amount, reference }, _) => {
+            let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome { Some(*order) } else { None };
+            let settled = Event::RefundSettled(admin::SettleRefundRequest {
+                gateway: payment.gateway.to_string(),
+                payment_id: payment.payment_id.to_string(),
+                amount_idr: idr(*amount),
+                reference: reference.to_string(),
+            });
+            voided.map(|order| order_voided(order, *amount)).into_iter().chain([settled]).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn sale_events(sale: Option<&LostSale>, effects: &SaleEffects, now: LedgerTime) -> Vec<Event> {
+    let mut events = Vec::new();
+    if let Some((sale, amount)) = sale.zip(effects.placed) {
+        events.push(Event::OrderPlaced(admin::OrderPlaced {
+            order_id: sale.order.to_string(),
+            account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
+            series_code: sale.serials.series.to_string(),
+            quantity: sale.serials.quantity.get(),
+            amount_idr: idr(amount),
+            expires_at_ms: ms(now.0),
+        }));
+        if !matches!(effects.recorded, Some((.., PaymentOutcome::Applied(_)))) {
+            events.push(Event::OrderExpired(order_ended(&sale.order)));
+        }
+    }
+    events.extend(effects.corrected.as_ref().map(|corrected| Event::EntryCorrected(correction(corrected))));
+    let recorded = effects.recorded.as_ref();
+    events.extend(
+        recorded.map(|(payment, amount, fee, outcome)| payment_recorded(payment, effects.order, *amount, *fee, outcome)),
+    );
+    events
+}

@@ -1,0 +1,191 @@
+//! Random histories that are lost and restored twice, on disk and in memory.
+//!
+//! The buyers keep what every history answered. No serial may be on two of their documents, and
+//! every receipt must put its document back, in any order and among any other commands.
+
+use std::collections::BTreeMap;
+
+use stampede::domain::invariants::violations;
+use stampede::domain::series::SeriesTerms;
+use stampede::domain::{
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome, PaymentDetails, PaymentOutcome, Refusal,
+    Rupiah, SeriesCode, SettlementReference, StampNumber,
+};
+use stampede::storage::offline::violations_on_disk;
+use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec};
+use stampede::testing::{LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
+
+use super::contents;
+use crate::support::{
+    Dice, Twin, assert_sound, entry, open_ledger, payment_name, position, quantity_of, random_command, series_code,
+};
+
+const CAPACITY: u64 = 5_000;
+/// Serials of one series that a history may issue: more than its orders and replacements need.
+const LEASE: u64 = 1_000;
+
+#[derive(Default)]
+struct World {
+    log: Vec<CommittedEntry>,
+    twin: Twin,
+    /// The ceiling of every series, as the backup target knows it.
+    ceiling: u64,
+    documents: BTreeMap<(SeriesCode, StampNumber), (OrderId, DocumentDigest)>,
+    sellers: BTreeMap<(SeriesCode, u64), OrderId>,
+    receipts: Vec<(LostSale, Option<LostStamping>)>,
+}
+
+impl World {
+    fn new() -> Self {
+        let mut world = Self::default();
+        let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST });
+        world.log.push(CommittedEntry { position: position(0), body: EntryBody::Commands(raise) });
+        world.twin.apply(&world.log);
+        let open =
+            |number| SeriesTerms::new(series_code(number), StampNumber::new(0).unwrap(), CAPACITY, 10_000, 3_000, [7; 8]);
+        world.execute((0..2).map(|number| Command::OpenSeries(open(number).unwrap())).collect());
+        world.take_lease();
+        world
+    }
+
+    fn take_lease(&mut self) {
+        self.ceiling += LEASE;
+        let Ok(totals) = self.twin.ledger.totals();
+        let ceilings = (0..2).map(|number| (series_code(number), self.ceiling)).collect();
+        let change = LeaseChange { revision: totals.recovery.leases.revision, target: Some("t".into()), record: 1, ceilings };
+        self.execute(vec![RecoveryCommand::SetLeases(change).into()]);
+    }
+
+    /// Loses the last entries, and continues above the ceiling.
+    fn restore(&mut self, lost_entries: usize) {
+        self.log.truncate(self.log.len() - lost_entries);
+        self.twin = Twin::of(&self.log);
+        let skip = |number| Command::SkipSerials { series: series_code(number), floor: self.ceiling };
+        self.execute(vec![Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, skip(0), skip(1)]);
+        self.execute(vec![RecoveryCommand::Begin(RecoveryTerms::default()).into()]);
+        self.take_lease();
+    }
+
+    fn execute(&mut self, commands: Vec<Command>) {
+        let index = self.log.len() as u64;
+        self.log.push(entry(index, 1_000 + index * 60, commands.clone()));
+        let replies = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0);
+        for (command, reply) in commands.iter().zip(replies) {
+            assert_eq!(codec::command_from_proto(&codec::command_to_proto(command)).as_ref(), Ok(command));
+            assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(), Ok(&reply));
+            self.observe(command, &reply.outcome);
+        }
+        assert_eq!(violations(&self.twin.ledger), [], "after {commands:?}");
+    }
+
+    fn observe(&mut self, command: &Command, outcome: &Outcome) {
+        match (command, outcome) {
+            (Command::RecordPayment { order, .. }, Outcome::PaymentRecorded(PaymentOutcome::Applied(serials))) => {
+                for number in serials.numbers() {
+                    assert_eq!(self.sellers.entry((serials.series, number)).or_insert(*order), order, "sold twice");
+                }
+                self.receipts.extend(self.sale(*order).map(|sale| (sale, None)));
+            }
+            (&Command::StampDocument { order, document }, &Outcome::DocumentStamped { series, number }) => {
+                let printed = self.documents.entry((series, number)).or_insert((order, document));
+                assert_eq!(*printed, (order, document), "{series} {number:?} is on two documents");
+                let stamping = LostStamping { order, document, series, number, at: LedgerTime(1) };
+                self.receipts.extend(self.sale(order).map(|sale| (sale, Some(stamping))));
+            }
+            (Command::Recovery(command), Outcome::Refused(refusal)) => {
+                let is_receipt = matches!(**command, RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_));
+                assert!(!is_receipt, "{refusal} for {command:?}");
+            }
+            (_, Outcome::Refused(refusal)) => assert!(![Refusal::LeaseExhausted, Refusal::NoReplacement].contains(refusal)),
+            _ => {}
+        }
+    }
+
+    fn sale(&self, id: OrderId) -> Option<LostSale> {
+        let order = self.twin.ledger.peek_order(id)?;
+        let (account, payment) = (Some(order.account.clone()), order.issue()?.paid_by.clone());
+        Some(LostSale {
+            order: id,
+            account,
+            serials: order.serials()?,
+            payment,
+            amount: order.amount,
+            details: PaymentDetails::default(),
+        })
+    }
+
+    fn redeem(&self, nth: usize) -> Vec<Command> {
+        let (sale, stamping) = self.receipts[nth].clone();
+        let commands = [Some(RecoveryCommand::RestoreSale(sale)), stamping.map(RecoveryCommand::RestoreStamping)];
+        commands.into_iter().flatten().map(Command::from).collect()
+    }
+
+    /// Few orders, each with its own payment, so that the histories meet on the same records.
+    fn commands(&self, dice: &mut Dice) -> Vec<Command> {
+        let number = dice.below(40);
+        let (payment, price) = (payment_name(number), u64::from(quantity_of(number)) * 10_000);
+        vec![match dice.below(14) {
+            0..2 => crate::support::place_order(number),
+            2..4 => crate::support::record_payment(number, number, price),
+            4..7 => crate::support::stamp_document(number, dice.below(9)),
+            7 if !self.receipts.is_empty() => {
+                return self.redeem(usize::try_from(dice.below(self.receipts.len() as u64)).unwrap());
+            }
+            8 => RecoveryCommand::ReapplyPayment { payment }.into(),
+            9 if dice.below(3) == 0 => {
+                let amount = Rupiah::from_idr([price, price / 4 * 3, 10_000][usize::try_from(dice.below(3)).unwrap()]);
+                RecoveryCommand::RecordLostPayout { payment, amount, reference: SettlementReference::new("t2").unwrap() }.into()
+            }
+            10 if dice.below(40) == 0 => RecoveryCommand::Finish.into(),
+            _ => random_command(dice),
+        }]
+    }
+
+    fn run(&mut self, dice: &mut Dice, entries: usize) {
+        for _ in 0..entries {
+            let commands = (0..1 + dice.below(8)).flat_map(|_| self.commands(dice)).collect();
+            self.execute(commands);
+        }
+    }
+}
+
+#[tokio::test]
+async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back() {
+    let mut seen = [0; 5];
+    for seed in 0..12 {
+        let (mut world, mut dice) = (World::new(), Dice::new(seed));
+        world.run(&mut dice, 90);
+        world.restore(60);
+        world.run(&mut dice, 60);
+        // Every second seed restores from the first cluster's backup again.
+        world.restore(if seed % 2 == 0 { 30 } else { 63 });
+        world.run(&mut dice, 60);
+        for nth in (0..world.receipts.len()).rev() {
+            world.execute(world.redeem(nth));
+        }
+
+        let dir = tempfile::tempdir().unwrap();
+        let (ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        for group in world.log.chunks(7) {
+            assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
+        }
+        assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()), "seed {seed}");
+        assert_sound(&ledger);
+        assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
+        let view = ledger.view();
+        for (_, stamping) in &world.receipts {
+            let Some(LostStamping { order, document, series, number, .. }) = *stamping else { continue };
+            assert_eq!((view.holder(series, number), view.document(series, number)), (Ok(Some(order)), Ok(Some(document))));
+        }
+        let counts = view.totals().unwrap().recovery.counts;
+        let of_seed = [
+            counts.sales_restored,
+            counts.stampings_restored,
+            counts.surplus_stamps,
+            counts.payments_reapplied,
+            counts.lost_payouts,
+        ];
+        seen.iter_mut().zip(of_seed).for_each(|(sum, count)| *sum += count);
+    }
+    assert!(seen.iter().all(|count| *count > 0), "a kind of step never happened: {seen:?}");
+}
