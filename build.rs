@@ -18,6 +18,7 @@ const FILES: &[&str] = &[
     "stampede/admin/v1/console.proto",
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/keys.proto",
+    "stampede/admin/v1/leases.proto",
     "stampede/admin/v1/payments.proto",
     "stampede/admin/v1/recovery.proto",
     "stampede/admin/v1/support.proto",

@@ -156,7 +156,9 @@ groups:
           description: 'A membership change has been incomplete for 10 minutes (value {{ $value }}). Losing a majority of either the old or the new voters stops the cluster.'
           runbook_url: runbooks/StampedeJointMembershipStuck.md
       - alert: StampedeHistoryForked
-        expr: max by (cluster, job) (stampede_history_forked) == 1
+        expr: |
+          max by (cluster, job) (stampede_history_forked) == 1
+          unless on (cluster, job) stampede_history_halted == 1
         labels:
           severity: critical
         annotations:
@@ -363,6 +365,54 @@ groups:
           summary: 'Storage statistics of node {{ $labels.instance }} are stale'
           description: 'The statistics were last read {{ $value | humanizeDuration }} ago. The disk is not responding.'
           runbook_url: runbooks/StampedeStorageSilent.md
+      - alert: StampedeClusterHalted
+        expr: max by (cluster, job, cause) (stampede_history_halted) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} has halted: {{ $labels.cause }}'
+          description: 'The backup target knows a history that the cluster lacks (value {{ $value }}). The cluster has stopped issuing, so that no code is sold twice.'
+          runbook_url: runbooks/StampedeClusterHalted.md
+      - alert: StampedeHistoryUnchecked
+        expr: stampede_history_unchecked == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} cannot check its history'
+          description: 'The node has not read the backup target for 15 minutes (value {{ $value }}). It would not notice old disks or a restore.'
+          runbook_url: runbooks/StampedeHistoryUnchecked.md
+      - alert: StampedeLeaseNotKept
+        expr: max by (cluster, job) (stampede_lease_failing) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} cannot keep its serial lease'
+          description: 'The leader has failed to start or renew the lease for 15 minutes (value {{ $value }}). Each series stops at its ceiling.'
+          runbook_url: runbooks/StampedeLeaseNotKept.md
+      - alert: StampedeLeaseRunningOut
+        expr: |
+          min by (cluster, job, series) (stampede_lease_left_seconds) < 12 * 3600
+          and on (cluster, job) stampede_lease_failing == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Lease of series {{ $labels.series }} of {{ $labels.cluster }} is running out'
+          description: 'The lease cannot be renewed, and orders stop in about {{ $value | humanizeDuration }}.'
+          runbook_url: runbooks/StampedeLeaseRunningOut.md
+      - alert: StampedeLeaseExhausted
+        expr: |
+          max by (cluster, job, series) (stampede_stock_free_serials) > 0
+          and max by (cluster, job, series) (stampede_lease_free_serials) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} has reached its ceiling'
+          description: 'The series has {{ $value }} free stamps, but takes no order until its lease is renewed.'
+          runbook_url: runbooks/StampedeLeaseExhausted.md
       - alert: StampedeBackupOld
         # Only leaders update the timestamp, so the maximum counts. It is 0 until the first backup.
         expr: time() - max by (cluster) (stampede_backup_timestamp_seconds) > 2 * max by (cluster) (stampede_backup_interval_seconds > 0)

@@ -106,7 +106,8 @@ backup:
   claim: ""
   # A Secret with the AWS_* variables.
   envSecret: ""
-  # The leader also archives every write and reports the age of the backups. S3 only.
+  # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
+  # is false) and reports the age of the backups. S3 only.
   continuous: false
   schedule: "17 */6 * * *"
   timeZone: Etc/UTC

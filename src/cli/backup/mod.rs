@@ -3,6 +3,7 @@
 mod compare;
 mod create;
 mod inspect;
+mod leases;
 mod loss;
 pub(super) mod recover;
 mod restore;
@@ -65,6 +66,13 @@ pub(super) enum BackupCommand {
     /// sealed unless it has a --floor. If the command is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
+    /// End the serial leases in a target that is gone for good
+    ///
+    /// That target, and every copy of it, then has ceilings that the cluster no longer obeys. Never
+    /// restore from it: codes would be sold twice. A target that still works needs no command: the
+    /// leader moves its lease when backup.target or backup.serial_leases changes.
+    #[command(after_help = examples!("stampede backup abandon-leases s3://backups/stampede"))]
+    AbandonLeases(leases::AbandonArgs),
     /// Create a key pair for encrypted backups: write the private key, and print the public key
     ///
     /// The public key goes into backup.recipients or --recipient, and the file into --identity. Keep
@@ -156,6 +164,7 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
         BackupCommand::List(args) => inspect::list(global, &args).await,
         BackupCommand::Verify(args) => inspect::verify(global, &args).await,
         BackupCommand::Prune(args) => prune(global, &args).await,
+        BackupCommand::AbandonLeases(args) => leases::abandon(global, args).await,
         BackupCommand::Restore(args) => restore::run(global, &args).await,
         BackupCommand::Keygen(args) => {
             let recipient = encryption::generate(&args.file, args.post_quantum)?;

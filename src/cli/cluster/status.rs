@@ -19,7 +19,7 @@ use crate::operations::health::assessment::{assess, prefix_verdict, verdict_word
 use crate::operations::health::diagnosis;
 use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Repair};
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -207,6 +207,7 @@ fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatus
 
 fn repair_state(status: &GetStatusResponse) -> &str {
     match &status.repair {
+        _ if status.fork.is_some_and(|fork| fork.cause() != HaltCause::Nodes) => "halted",
         _ if status.fork.is_some() => "forked",
         Some(repair) if repair.history_lost => "history_lost",
         Some(repair) => &repair.state,

@@ -21,6 +21,7 @@ macro_rules! clients {
 clients!(
     admin::admin_service_client::AdminServiceClient<Channel>,
     admin::key_service_client::KeyServiceClient<Channel>,
+    admin::lease_service_client::LeaseServiceClient<Channel>,
     admin::member_service_client::MemberServiceClient<Channel>,
     admin::payment_service_client::PaymentServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,

@@ -5,6 +5,7 @@ mod addresses;
 pub(super) mod admin;
 mod background;
 pub(super) mod drain;
+mod leases;
 mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
@@ -190,6 +191,7 @@ where
             time: time.clone(),
             last_timestamp: AtomicU64::new(0),
             lease: settings.election_timeout_max,
+            beyond_lease: Default::default(),
             #[cfg(feature = "planted-bugs")]
             ledger: ledger.clone(),
             #[cfg(feature = "planted-bugs")]

@@ -7,9 +7,11 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant};
 
+use super::Proposer;
 use super::in_flight::{InFlightBatch, InFlightBatches, LeaderTerm};
 use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
+use super::target::Target;
 use crate::consensus::api::RetryReason;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
@@ -24,6 +26,8 @@ pub(crate) struct Batcher<RT: AsyncRuntime> {
     /// Why the last attempt had no effect, if so, and the leader and term that it was made under.
     pub(crate) last_failure: Option<(RetryReason, LeaderTerm)>,
     pub(crate) stopped: Option<String>,
+    /// As the leader, this node proposes nothing yet. It still forwards.
+    is_held: bool,
 }
 
 /// Requests dequeued in one pass.
@@ -35,6 +39,17 @@ pub(crate) struct Dequeued<RT: AsyncRuntime> {
     pub(crate) expired: Vec<Request<RT>>,
 }
 
+impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
+    pub(crate) fn set_held(&self, is_held: bool) {
+        self.queue().is_held = is_held;
+        self.changed.notify_one();
+    }
+
+    pub(crate) const fn target(&self) -> &T {
+        &self.target
+    }
+}
+
 impl<RT: AsyncRuntime> Batcher<RT> {
     pub(crate) fn new() -> Self {
         Self {
@@ -44,6 +59,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             swept_at: None,
             last_failure: None,
             stopped: None,
+            is_held: false,
         }
     }
 
@@ -80,7 +96,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
         let now = TypeConfig::<RT>::now();
         let mut taken =
             Dequeued { batch: RequestBatch { requests: Vec::new(), commands: 0 }, in_flight: None, expired: Vec::new() };
-        if self.paused_until.is_some_and(|until| until > now) {
+        if self.paused_until.is_some_and(|until| until > now) || is_local && self.is_held {
             return taken;
         }
         let batch = &mut taken.batch;

@@ -10,6 +10,7 @@ use openraft::errors::ClientWriteError;
 use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Raft};
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::target::{Attempt, ReturnedCommands, Target};
@@ -23,7 +24,8 @@ use crate::consensus::raft::network::Links;
 use crate::consensus::raft::state_machine::StateMachine;
 use crate::consensus::types::codec;
 use crate::consensus::types::{Batch, TypeConfig};
-use crate::domain::{Command, LedgerTime};
+use crate::domain::{Command, LedgerTime, Outcome, Refusal, Reply};
+use crate::limits;
 #[cfg(feature = "planted-bugs")]
 use crate::planted::Bug;
 use crate::proto::raft::{ProposeRequest, ProposeResponse, propose_response};
@@ -37,6 +39,8 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     pub(crate) last_timestamp: AtomicU64,
     /// How long a leader without quorum contact still counts as the leader.
     pub(crate) lease: Duration,
+    /// Commands that the ledger refused for lack of a serial lease, which the leader can extend.
+    pub(crate) beyond_lease: Mutex<Vec<Command>>,
     #[cfg(feature = "planted-bugs")]
     pub(crate) ledger: S,
     #[cfg(feature = "planted-bugs")]
@@ -49,6 +53,18 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
     fn next_timestamp(&self) -> LedgerTime {
         let LedgerTime(now) = self.time.now();
         LedgerTime(self.last_timestamp.fetch_max(now, Ordering::Relaxed).max(now))
+    }
+
+    fn note_beyond_lease(&self, batch: &Batch, replies: &[Reply]) {
+        let is_beyond = |reply: &Reply| matches!(reply.outcome, Outcome::Refused(Refusal::LeaseExhausted));
+        if replies.iter().any(is_beyond)
+            && let Ok(batch) = batch.take_decoded()
+        {
+            let refused = batch.commands.into_iter().zip(replies).filter(|(_, reply)| is_beyond(reply));
+            let mut noted = self.beyond_lease.lock();
+            let room = limits::LEASE_REFUSALS_MAX.saturating_sub(noted.len());
+            noted.extend(refused.map(|(command, _)| command).take(room));
+        }
     }
 }
 
@@ -81,6 +97,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {
                 let (term, replies) = (written.log_id.leader_id.term, written.data);
+                self.note_beyond_lease(&batch, &replies);
                 #[cfg(feature = "planted-bugs")]
                 let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.allocate(term, replies) } else { replies };
                 return (Attempt::Done { term, replies }, None);

@@ -1,6 +1,6 @@
 //! State of a node's repairs, for its status, readiness and metrics.
 
-use crate::proto::storage::{Fork, Repair, RepairCause};
+use crate::proto::storage::{Fork, HaltCause, Repair, RepairCause};
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RepairReport {
@@ -34,6 +34,17 @@ impl RepairCause {
             Self::Corruption => "corruption",
             Self::Divergence => "divergence",
             Self::Restart => "restart",
+        }
+    }
+}
+
+impl HaltCause {
+    /// The name in logs and metrics.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Nodes => "nodes",
+            Self::TargetHistory => "target_history",
+            Self::RestoredElsewhere => "restored_elsewhere",
         }
     }
 }

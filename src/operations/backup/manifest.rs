@@ -195,7 +195,7 @@ impl Backup {
     }
 }
 
-fn has_control_character(value: &serde_json::Value) -> bool {
+pub(super) fn has_control_character(value: &serde_json::Value) -> bool {
     match value {
         serde_json::Value::String(text) => text.contains(char::is_control),
         serde_json::Value::Array(items) => items.iter().any(has_control_character),

@@ -8,6 +8,7 @@
 //! backups/<id>.json            a manifest; it is written last, and makes the backup exist
 //! audit/<first>-<last>-<hash>  audit records that continue the backups
 //! verified/<id>.json           the mark of a backup that a replay has verified
+//! leases/<number>.json         the serial leases, and the marks of restores
 //! pending/<id>.json            the manifest of a backup in progress
 //! pruning/<uuid>               the marker of a prune in progress
 //! ```
@@ -18,6 +19,7 @@ pub mod create;
 pub(crate) mod encryption;
 mod files;
 pub(crate) mod history;
+pub(crate) mod leases;
 pub mod location;
 pub mod manifest;
 mod markers;

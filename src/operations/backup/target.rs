@@ -184,8 +184,14 @@ impl Target {
 
     /// Writes an object unless it exists.
     pub(super) async fn put_if_absent(&self, key: &str, content: Vec<u8>) -> Result<(), Failure> {
+        self.create(key, content).await.map(drop)
+    }
+
+    /// Like [`Self::put_if_absent`], but returns whether the store accepted the object.
+    pub(super) async fn create(&self, key: &str, content: Vec<u8>) -> Result<bool, Failure> {
         match self.store.put_opts(&key.into(), content.into(), PutMode::Create.into()).await {
-            Ok(_) | Err(object_store::Error::AlreadyExists { .. }) => Ok(()),
+            Ok(_) => Ok(true),
+            Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
             Err(error) => Err(self.failed("write", key, &error)),
         }
     }

@@ -325,6 +325,19 @@ sections! {
         /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
         /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
         max_rate: Size = bytes(limits::BACKUP_RATE_DEFAULT, 0, limits::BACKUP_RATE_MAX);
+        /// Records a ceiling for each series in the target before issuing up to it, so that a
+        /// restore continues the series without a floor. Without a target it has no effect.
+        /// If wrong: if off, a restore seals each series that it gets no floor for. If on, orders
+        /// stop once the target has been unavailable until a ceiling.
+        serial_leases: bool = Kind::Flag { default: false };
+        /// Time of sales, at the recent rate, that a new lease covers. It is renewed at half.
+        /// If wrong: if too short, a short outage of the target stops orders. If too long, a
+        /// restore skips many serials.
+        lease_ahead: Duration = millis(3 * 24 * 60 * MINUTE_MS, 1_000, 90 * 24 * 60 * MINUTE_MS);
+        /// Fewest stamps in a new lease, unless that is more than half of the free stock.
+        /// If wrong: if too low, a sudden rush stops while the target is unavailable. If too high,
+        /// a restore skips many serials.
+        lease_stamps_min: u64 = Kind::Integer { default: Some(100_000), min: 1, max: limits::SERIES_CAPACITY_MAX };
         /// Public keys, from `stampede backup keygen` or `age-keygen`, to which backups and the
         /// archive are encrypted. If empty, they are not encrypted.
         /// If wrong: nothing can be restored without the private key of one of them.

@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn fork_is_not_called_divergence() {
-        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 4 });
+        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 4, ..Fork::default() });
         let all = [replica(1, &[(5, "b")]), Replica { fork, ..replica(2, &[(5, "x")]) }, replica(3, &[(5, "b")])];
         assert_eq!(failure(&all, 3), Some((Code::VerificationFailed, repairs::fork_message(2, 1, 4))));
     }

@@ -17,10 +17,13 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use parking_lot::{Mutex, MutexGuard};
 
+use super::exit::{Code, Failure};
 use crate::consensus::repair::report::RepairReport;
 use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::operations::backup::leases::LeaseStats;
 use crate::operations::backup::schedule::TargetProblems;
+use crate::transport::wire;
 
 /// Process state that readiness depends on, in addition to the node's status.
 #[derive(Debug, Default)]
@@ -33,6 +36,7 @@ pub struct Lifecycle {
     missing_serial_keys: Mutex<String>,
     /// They degrade the cluster's health, but leave the node ready.
     backup_problems: Arc<TargetProblems>,
+    leases: Arc<LeaseStats>,
 }
 
 impl Lifecycle {
@@ -48,6 +52,10 @@ impl Lifecycle {
 
     pub(crate) fn backup_problems(&self) -> Arc<TargetProblems> {
         self.backup_problems.clone()
+    }
+
+    pub(crate) fn leases(&self) -> Arc<LeaseStats> {
+        self.leases.clone()
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
@@ -145,11 +153,8 @@ pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecyc
 /// Returns why this node's ledger must not serve clients, if there is a reason.
 fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> {
     if let Some(fork) = &report.fork {
-        return Some(format!(
-            "{}; {}",
-            repairs::fork_message(fork.node_id, fork.other_node_id, fork.log_index),
-            repairs::COMPARE
-        ));
+        let Failure { message, next, .. } = repairs::fork_failure(Code::Unhealthy, &wire::repairs::fork(fork));
+        return Some(format!("{message}; {next}"));
     }
     if let Some(repair) = &report.current {
         let progress = match (repair.is_history_lost, repair.is_waiting) {
@@ -264,7 +269,7 @@ pub mod tests {
         lifecycle.started();
         let rebuilding = NodeStatus { role: Role::Learner, initialized: false, ..healthy() };
         let differs = NodeStatus { members: vec![MemberStatus { ledger_differs: Some(7), ..member(2) }], ..healthy() };
-        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 6 });
+        let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 6, ..Fork::default() });
         for (status, report, why) in [
             (healthy(), in_repair(true, false), "in repair (old_copy), and waits"),
             (rebuilding, in_repair(false, false), "in repair (old_copy), and is catching up"),

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use super::diagnosis;
 use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{Fork, GetStatusResponse};
+use crate::proto::admin::{Fork, GetStatusResponse, HaltCause};
 
 pub(super) const WAIT: &str = "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
-pub(super) const COMPARE: &str = "keep every node's data, and list the orders of each history with `stampede recover compare`";
+const COMPARE: &str = "keep every node's data, and list the orders of each history with `stampede recover compare`";
 pub(super) const HISTORY_LOST: &str = "history is lost: no node has all writes that may have been acknowledged";
 
 pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String {
@@ -18,7 +18,19 @@ pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String
 }
 
 pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
-    Failure::new(code, fork_message(fork.node_id, fork.other_node_id, fork.log_index), COMPARE)
+    let halted = |why: &str| format!("the cluster has halted: node {} found that {why}", fork.node_id);
+    let (message, next) = match fork.cause() {
+        HaltCause::Nodes => (fork_message(fork.node_id, fork.other_node_id, fork.log_index), COMPARE),
+        HaltCause::TargetHistory => (
+            halted("the backup target has history that the nodes lack, as after a start on old copies of their disks"),
+            "keep every node's data and the target, and go on with `stampede recover` or `stampede backup restore`",
+        ),
+        HaltCause::RestoredElsewhere => (
+            halted("a restore has marked the backup target, so another cluster continues this one"),
+            "stop these nodes and keep their data; if the restored cluster was never used, go on with `stampede recover`",
+        ),
+    };
+    Failure::new(code, message, next)
 }
 
 /// Returns the advice for a diverged node. `by_hand` is what to do if it does not repair itself.
@@ -144,7 +156,8 @@ mod tests {
 
     #[test]
     fn fork_comes_before_every_other_verdict() {
-        let forked = Status { fork: Some(Fork { node_id: 3, other_node_id: 1, log_index: 6 }), ..leaderless(3) };
+        let forked =
+            Status { fork: Some(Fork { node_id: 3, other_node_id: 1, log_index: 6, ..Fork::default() }), ..leaderless(3) };
         let lost = RepairStatus { history_lost: true, ..repair("waiting", "lost_writes") };
         for other in [
             follower(1),

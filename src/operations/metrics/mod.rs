@@ -9,6 +9,7 @@
 mod backups;
 mod calls;
 mod consensus;
+mod leases;
 mod ledger;
 mod page;
 mod peers;
@@ -173,6 +174,7 @@ impl<O: Observed> Collector for Scrape<O> {
         storage::encode(&mut page, &self.metrics.figures)?;
         repairs::encode(&mut page, &self.repairs)?;
         backups::encode(&mut page, &self.metrics.backups, &self.metrics.lifecycle.backup_problems())?;
+        leases::encode(&mut page, &self.metrics.lifecycle.leases(), &self.stats)?;
         security::encode(&mut page, &self.metrics.security)?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;

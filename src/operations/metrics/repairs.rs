@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::page::{Page, as_f64};
 use crate::consensus::repair::report::RepairReport;
-use crate::proto::storage::RepairCause;
+use crate::proto::storage::{HaltCause, RepairCause};
 
 /// The causes of the repairs that a data directory records.
 const CAUSES: [RepairCause; 5] =
@@ -39,9 +39,15 @@ pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result 
         "1 if this node's repair cannot finish, because no node has all writes that may have been acknowledged",
         u64::from(current.is_some_and(|repair| repair.is_history_lost)),
     )?;
+    let is_halted_by = |cause| u64::from(report.fork.is_some_and(|fork| fork.cause() == cause));
+    page.gauges(
+        "stampede_history_halted",
+        "1 for the evidence in the backup target that has halted the cluster",
+        [HaltCause::TargetHistory, HaltCause::RestoredElsewhere].map(|cause| ([("cause", cause.name())], is_halted_by(cause))),
+    )?;
     page.gauge(
         "stampede_history_forked",
-        "1 if this node knows that two nodes have committed different entries",
+        "1 if this node knows of a second history, on another node or in the backup target",
         u64::from(report.fork.is_some()),
     )
 }

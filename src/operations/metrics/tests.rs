@@ -204,7 +204,9 @@ fn fresh_node_exports_every_counter_at_zero() {
 }
 
 /// They come when a series is opened.
-const OF_A_SERIES: [&str; 5] = [
+const OF_A_SERIES: [&str; 7] = [
+    "stampede_lease_free_serials",
+    "stampede_lease_left_seconds",
     "stampede_serials_issued",
     "stampede_serials_voided",
     "stampede_stock_capacity_serials",

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
+use super::RunningNode;
 use crate::operations::backup::encryption::Recipients;
 use crate::operations::backup::location::Location;
-use crate::operations::backup::schedule::{BackupStats, Schedule, Settings, TargetProblems};
+use crate::operations::backup::schedule::{BackupStats, Schedule, Settings};
 use crate::operations::backup::target::Target;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
@@ -26,9 +27,9 @@ pub(super) fn stats(config: &Config) -> Arc<BackupStats> {
 /// Runs the schedule until `closed`, if a target is configured.
 pub(super) fn start(
     config: &Config,
+    running: &RunningNode,
     admin: &Admin,
     stats: Arc<BackupStats>,
-    problems: Arc<TargetProblems>,
     mut closed: watch::Receiver<bool>,
 ) -> Result<(), Failure> {
     if config.backup.target.is_empty() {
@@ -43,14 +44,15 @@ pub(super) fn start(
     }
     let schedule =
         Schedule { source: admin.backup_source(), location, bytes_per_second: config.backup.max_rate.bytes(), stats };
+    let (node, leases) = (running.node.clone(), running.lifecycle.leases());
     let settings = Settings {
         recipients: Recipients::parse(&config.backup.recipients).map_err(|problem| {
             Failure::new(Code::Configuration, format!("backup.recipients: {problem}"), "see docs/operate/backup.md")
         })?,
         check_interval: config.backup.check_interval,
         data_dir: Some(config.node.data_dir.clone()),
-        is_halted: Box::new(|| false),
-        problems,
+        is_halted: Box::new(move || node.is_halted() || leases.is_held()),
+        problems: running.lifecycle.backup_problems(),
     };
     let cannot =
         |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");

@@ -17,6 +17,7 @@ mod backups;
 mod early_payments;
 pub mod fatal;
 mod join;
+mod leases;
 mod observe;
 mod ports;
 mod protection;
@@ -249,6 +250,7 @@ async fn start(
         Ok(node) => node,
         Err(error) => return Err(repairer.after_start_error(&error).await),
     };
+    leases::hold(config, &node);
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
     let running = RunningNode {

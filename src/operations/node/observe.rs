@@ -10,9 +10,8 @@ use crate::consensus::NodeStatus;
 use crate::consensus::repair::report::RepairReport;
 use crate::counters::Histogram;
 use crate::domain::LedgerView as _;
-use crate::operations::backup::schedule::TargetProblems;
 use crate::operations::config::{Config, MemberAddresses};
-use crate::operations::health::backups;
+use crate::operations::health::{Lifecycle, backups};
 use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::operations::peer_watch::SharedFindings;
 use crate::operations::status_watcher::StatusWatcher;
@@ -99,13 +98,15 @@ pub(super) fn node_metrics(
 pub(super) fn complete_status(
     config: &Config,
     findings: SharedFindings,
-    backup_problems: Arc<TargetProblems>,
+    lifecycle: &Lifecycle,
 ) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
     let address = |member: &MemberAddresses| Some(AdminAddress { node_id: member.id, address: member.admin.clone()? });
     let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
+    let (backup_problems, leases) = (lifecycle.backup_problems(), lifecycle.leases());
     move |status| {
         let mut findings = findings.lock().clone();
         findings.problems.extend(backup_problems.first().map(|failure| backups::problem(status.node_id, failure)));
+        findings.problems.extend(leases.problems());
         let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
         GetStatusResponse { problems: findings.problems, admin_addresses: addresses.clone(), round_trip_us, ..status }

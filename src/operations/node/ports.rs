@@ -109,9 +109,9 @@ impl Ports {
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
         let service = service.with_peers(running.peers.clone());
-        let problems = metrics.lifecycle.backup_problems();
-        let service = service.completing_status(observe::complete_status(config, metrics.findings.clone(), problems.clone()));
-        super::backups::start(config, &service, metrics.backups.clone(), problems, close_outer.subscribe())?;
+        let service = service.completing_status(observe::complete_status(config, metrics.findings.clone(), &running.lifecycle));
+        let service = super::leases::start(config, running, service, close_outer.subscribe())?;
+        super::backups::start(config, running, &service, metrics.backups.clone(), close_outer.subscribe())?;
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
         let (seen, closed) = (metrics.seen.clone(), wait_for(close_outer.subscribe()));

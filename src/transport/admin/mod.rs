@@ -10,6 +10,7 @@ pub(super) mod drill;
 mod drill_ledger;
 pub(super) mod exports;
 mod keys;
+pub(crate) mod leases;
 pub mod members;
 pub mod pagination;
 mod payments;
@@ -52,6 +53,7 @@ pub struct Admin {
     stop: watch::Receiver<bool>,
     lists: Paginator,
     started: Instant,
+    leases: Arc<leases::LeaseHints>,
     complete_status: Arc<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
 }
 
@@ -78,6 +80,7 @@ impl Admin {
             stop,
             lists: Paginator::default(),
             started,
+            leases: Arc::default(),
             complete_status,
         }
     }

@@ -72,15 +72,19 @@ impl Admin {
             // A retry is the same request, even if the key was rotated in between.
             (Some(opened), _) => opened.key_check,
             (None, _) if self.handler.drill().is_some() => self.handler.key_check(),
-            (None, keys) => self.key_of_new_series(&keys, deadline).await.map_err(|it| it.about("series", code.to_string()))?,
+            (None, keys) => {
+                let key_check =
+                    self.key_of_new_series(&keys, deadline).await.map_err(|it| it.about("series", code.to_string()))?;
+                self.check_not_leased_by_another(&command(key_check)?)?;
+                key_check
+            }
         };
-        self.execute(
-            rights.attribute(command(key_check)?)?,
-            &Outcome::SeriesOpened,
-            ("series", code.to_string()),
-            left(deadline),
-        )
-        .await
+        let (command, about) = (rights.attribute(command(key_check)?)?, ("series", code.to_string()));
+        let receipt = self.execute(command, &Outcome::SeriesOpened, about, left(deadline)).await?;
+        if self.handler.drill().is_none() {
+            self.wait_for_first_lease(code, left(deadline)).await;
+        }
+        Ok(receipt)
     }
 
     /// A member that does not respond is no obstacle, because a majority must be enough to restock.

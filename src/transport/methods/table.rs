@@ -161,6 +161,9 @@ methods! {
     "stampede.admin.v1.BackupService" {
         pub read_backup: admin("ReadBackup", OBSERVERS).streams(Streams::Both);
     }
+    "stampede.admin.v1.LeaseService" {
+        pub(crate) abandon_leases: admin("AbandonLeases", OPERATOR);
+    }
     "stampede.raft.v1.PeerService" {
         pub identify: peer("Identify");
         pub join: peer("Join");

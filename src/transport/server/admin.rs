@@ -21,6 +21,7 @@ use crate::proto::admin::backup_service_server::BackupServiceServer;
 use crate::proto::admin::console_service_server::ConsoleServiceServer;
 use crate::proto::admin::drill_ledger_service_server::DrillLedgerServiceServer;
 use crate::proto::admin::key_service_server::KeyServiceServer;
+use crate::proto::admin::lease_service_server::LeaseServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::payment_service_server::PaymentServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
@@ -82,6 +83,7 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
         .add_service(accepting!(BackupServiceServer::new(admin.backups()), CALL_BYTES_MAX))
         .add_service(accepting!(MemberServiceServer::new(admin.members()), CLIENT_MESSAGE_BYTES_MAX))
         .add_service(accepting!(KeyServiceServer::new(admin.keys()), CLIENT_MESSAGE_BYTES_MAX))
+        .add_service(accepting!(LeaseServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(payments_of(&admin))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)

@@ -25,5 +25,6 @@ pub(crate) fn repair(repair: &storage::Repair) -> admin::Repair {
 }
 
 pub(crate) fn fork(fork: &storage::Fork) -> admin::Fork {
-    admin::Fork { node_id: fork.node_id, other_node_id: fork.other_node_id, log_index: fork.log_index }
+    // Both enums have the same numbers.
+    admin::Fork { node_id: fork.node_id, other_node_id: fork.other_node_id, log_index: fork.log_index, cause: fork.cause }
 }

@@ -264,7 +264,10 @@ fn recorded_fork_allows_a_floor_only_with_the_other_history() {
 
     write_integrity(
         &kept,
-        &Integrity { fork: Some(Fork { node_id: 1, other_node_id: 3, log_index: 4 }), ..Integrity::default() },
+        &Integrity {
+            fork: Some(Fork { node_id: 1, other_node_id: 3, log_index: 4, ..Fork::default() }),
+            ..Integrity::default()
+        },
     );
     assert!(!has_hint(&plan(&old, &["--from", &kept])));
     compare(&old, &[&kept, &behind], 0, &["one history", "records a fork between nodes 1 and 3"]);

@@ -4,6 +4,7 @@ mod create;
 mod damage;
 mod fork;
 mod key_rotation;
+mod leases;
 mod prune;
 mod recover;
 mod restore;

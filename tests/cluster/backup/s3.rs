@@ -15,10 +15,10 @@ use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
 use crate::support::skip;
 
 const TARGET: &str = "s3://backups/of/test";
-const SECRET: &str = "secret-of-the-test";
+pub(super) const SECRET: &str = "secret-of-the-test";
 const SERVICES: [&str; 4] = ["master", "volume", "filer", "s3"];
 
-struct Server {
+pub(super) struct Server {
     child: Child,
     folder: tempfile::TempDir,
     /// The HTTP port and the gRPC port of each of [`SERVICES`].
@@ -41,7 +41,12 @@ impl Drop for Server {
 
 impl Server {
     /// Returns `None` if SeaweedFS is not installed.
-    fn start() -> Option<Self> {
+    pub(super) fn start() -> Option<Self> {
+        Self::start_for(&["test"])
+    }
+
+    /// The user `anonymous` needs no signature.
+    pub(super) fn start_for(users: &[&str]) -> Option<Self> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let Some(program) = std::env::split_paths(&path).map(|dir| dir.join("weed")).find(|file| file.is_file()) else {
             skip("weed (SeaweedFS)");
@@ -49,7 +54,11 @@ impl Server {
         };
         let folder = tempfile::tempdir().unwrap();
         let credentials = json!([{ "accessKey": "test", "secretKey": SECRET }]);
-        let identities = json!({ "identities": [{ "name": "test", "credentials": credentials, "actions": ["Admin"] }] });
+        let identity = |name: &&str| {
+            let credentials = if *name == "test" { credentials.clone() } else { json!([]) };
+            json!({ "name": name, "credentials": credentials, "actions": ["Admin"] })
+        };
+        let identities = json!({ "identities": users.iter().map(identity).collect::<Vec<_>>() });
         fs::write(folder.path().join("s3.json"), identities.to_string()).unwrap();
         let ports = SERVICES.map(|_| [free_port(), free_port()]);
         let mut command = Command::new(program);
@@ -70,6 +79,10 @@ impl Server {
         Some(server)
     }
 
+    pub(super) const fn port(&self) -> u16 {
+        self.ports[3][0]
+    }
+
     /// Changes a bucket through the file interface, which needs no signature.
     fn at_filer(&self, method: &str, path: &str) -> bool {
         let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else { return false };
@@ -79,7 +92,7 @@ impl Server {
         stream.read_to_string(&mut response).is_ok() && response.starts_with("HTTP/1.0 20")
     }
 
-    fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
+    pub(super) fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
         [
             ("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{}", self.ports[3][0])),
             ("AWS_ALLOW_HTTP", "true".to_owned()),

@@ -35,6 +35,7 @@ gateways:
 {{- if .Values.backup.continuous }}
 backup:
   target: {{ .Values.backup.target | quote }}
+  serial_leases: {{ dig "backup" "serial_leases" true .Values.config }}
 {{- end }}
 {{- end }}
 

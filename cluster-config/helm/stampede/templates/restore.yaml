@@ -41,7 +41,7 @@ spec:
             - {name: config, mountPath: /etc/stampede/config, readOnly: true}
             - {name: serial-key, mountPath: /etc/stampede/serial-key, readOnly: true}
             {{- if .Values.backup.claim }}
-            - {name: backups, mountPath: /backups, readOnly: true}
+            - {name: backups, mountPath: /backups}
             {{- end }}
             {{- include "stampede.trustMount" . | nindent 12 }}
       volumes:

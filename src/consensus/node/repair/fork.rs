@@ -11,7 +11,7 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::repair::history::{self, Comparison};
 use crate::consensus::types::{Member, wire};
 use crate::proto::raft::{HistoryPoint, InspectRequest};
-use crate::proto::storage::Fork;
+use crate::proto::storage::{Fork, HaltCause};
 use crate::storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, StorageError, Vote};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
@@ -23,7 +23,18 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     pub(super) fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
-        self.inner.gate.record_fork(Fork { node_id: self.inner.settings.node_id, other_node_id, log_index })
+        let node_id = self.inner.settings.node_id;
+        self.inner.gate.record_fork(Fork { node_id, other_node_id, log_index, cause: HaltCause::Nodes.into() })
+    }
+
+    /// Halts the cluster as a fork does, on evidence from the backup target.
+    pub(crate) fn halt(&self, cause: HaltCause) {
+        let (node_id, log_index) = (self.inner.settings.node_id, self.inner.ledger.meta().applied.map_or(0, |at| at.index));
+        let _closed = self.inner.gate.record_fork(Fork { node_id, other_node_id: 0, log_index, cause: cause.into() });
+    }
+
+    pub(crate) fn is_halted(&self) -> bool {
+        self.inner.gate.fork().is_some()
     }
 
     /// Checks that this node may follow `leader`, whose log has `positions`. `applied` is any

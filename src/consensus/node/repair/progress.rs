@@ -11,7 +11,7 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::repair::gate::Phase;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
-use crate::proto::storage::{AppliedMembership, Fork, Integrity, MemberMark, Repair, RepairCause};
+use crate::proto::storage::{AppliedMembership, Fork, HaltCause, Integrity, MemberMark, Repair, RepairCause};
 use crate::storage::codec::corrupt;
 use crate::storage::{LedgerStore, LogStore, StorageError};
 
@@ -88,6 +88,16 @@ where
         self.inner.divergence.forget();
         self.inner.proposer.abort_waiters();
         self.inner.reads.abort_waiters();
+        if fork.cause() != HaltCause::Nodes {
+            let (found_by, cause) = (fork.node_id, fork.cause().name());
+            tracing::error!(
+                event = "cluster_halted",
+                found_by,
+                cause,
+                "the backup target knows another history, so the cluster stops: see `stampede status`"
+            );
+            return self.inner.log.store().update_integrity(move |record| record.fork = Some(fork)).await;
+        }
         tracing::error!(
             event = "history_forked",
             found_by = fork.node_id,

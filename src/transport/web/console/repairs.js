@@ -13,6 +13,15 @@ import { badge, note, notice, panel, table } from "./widgets.js";
  */
 export function historyNotice({ members }) {
   const fork = members.find((member) => member.report?.fork)?.report?.fork;
+  if (fork && !fork.other_node_id) {
+    return notice(
+      "bad",
+      "The cluster has halted.",
+      `Node ${fork.node_id} found another history in the backup target. Keep every node's data and the target, and run `,
+      el("code", {}, "stampede status"),
+      " for the cause and the next step.",
+    );
+  }
   if (fork) {
     return notice(
       "bad",

@@ -49,7 +49,7 @@ export interface NodeReport {
   refuses_new_orders: boolean;
   repair?: RepairStatus;
   repairs: Repair[];
-  fork?: { node_id: number; other_node_id: number; log_index: number };
+  fork?: { node_id: number; other_node_id: number; log_index: number; cause: string };
 }
 
 export interface RepairStatus {

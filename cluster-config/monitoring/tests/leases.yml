@@ -1,0 +1,90 @@
+# Alerts about serial leases and the history guard.
+# Run with `promtool test rules`.
+rule_files: [../rules.yml, ../alerts.yml]
+evaluation_interval: 1m
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
+group_eval_order:
+  - stampede-cluster
+  - stampede-nodes
+  - stampede-business
+  - stampede-availability
+  - stampede-write-latency
+  - stampede-issue-latency
+  - stampede-alerts-watchdog
+  - stampede-alerts-availability
+  - stampede-alerts-replication
+  - stampede-alerts-storage
+  - stampede-alerts-load
+  - stampede-alerts-security
+  - stampede-alerts-service-levels
+  - stampede-alerts-business
+tests:
+  - name: 'A halt by the target pages once, and not as a fork'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="1"}', values: '0x4 1x10'}
+      - {series: 'stampede_history_halted{cluster="c",job="stampede",instance="1",cause="restored_elsewhere"}', values: '0x4 1x10'}
+      - {series: 'stampede_history_halted{cluster="c",job="stampede",instance="1",cause="target_history"}', values: '0x15'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StampedeClusterHalted, exp_alerts: []}
+      - eval_time: 5m
+        alertname: StampedeClusterHalted
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', cause: 'restored_elsewhere'}
+            exp_annotations:
+              description: 'The backup target knows a history that the cluster lacks (value 1). The cluster has stopped issuing, so that no code is sold twice.'
+              runbook_url: 'runbooks/StampedeClusterHalted.md'
+              summary: 'Cluster c has halted: restored_elsewhere'
+      - {eval_time: 6m, alertname: StampedeHistoryForked, exp_alerts: []}
+  - name: 'A target that stays away warns, then pages before and at the ceiling'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_history_unchecked{cluster="c",job="stampede",instance="1"}', values: '0x9 1x50 0x9'}
+      - {series: 'stampede_lease_failing{cluster="c",job="stampede",instance="1"}', values: '0x9 1x50 0x9'}
+      - {series: 'stampede_lease_left_seconds{cluster="c",job="stampede",instance="1",series="CPN"}', values: '3600x8 86400x20 3600x19 0x10 86400x9'}
+      - {series: 'stampede_lease_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '500x49 0x10 500x9'}
+      - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '900x70'}
+      - {series: 'stampede_lease_free_serials{cluster="c",job="stampede",instance="1",series="OLD"}', values: '0x70'}
+      - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="OLD"}', values: '0x70'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: StampedeLeaseRunningOut, exp_alerts: []}
+      - {eval_time: 24m, alertname: StampedeHistoryUnchecked, exp_alerts: []}
+      - {eval_time: 24m, alertname: StampedeLeaseNotKept, exp_alerts: []}
+      - eval_time: 25m
+        alertname: StampedeHistoryUnchecked
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', instance: '1'}
+            exp_annotations:
+              description: 'The node has not read the backup target for 15 minutes (value 1). It would not notice old disks or a restore.'
+              runbook_url: 'runbooks/StampedeHistoryUnchecked.md'
+              summary: 'Node 1 of c cannot check its history'
+      - eval_time: 25m
+        alertname: StampedeLeaseNotKept
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The leader has failed to start or renew the lease for 15 minutes (value 1). Each series stops at its ceiling.'
+              runbook_url: 'runbooks/StampedeLeaseNotKept.md'
+              summary: 'Cluster c cannot keep its serial lease'
+      - {eval_time: 34m, alertname: StampedeLeaseRunningOut, exp_alerts: []}
+      - eval_time: 35m
+        alertname: StampedeLeaseRunningOut
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', series: 'CPN'}
+            exp_annotations:
+              description: 'The lease cannot be renewed, and orders stop in about 1h 0m 0s.'
+              runbook_url: 'runbooks/StampedeLeaseRunningOut.md'
+              summary: 'Lease of series CPN of c is running out'
+      - {eval_time: 51m, alertname: StampedeLeaseExhausted, exp_alerts: []}
+      - eval_time: 52m
+        alertname: StampedeLeaseExhausted
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', series: 'CPN'}
+            exp_annotations:
+              description: 'The series has 900 free stamps, but takes no order until its lease is renewed.'
+              runbook_url: 'runbooks/StampedeLeaseExhausted.md'
+              summary: 'Series CPN of c has reached its ceiling'
+      - {eval_time: 62m, alertname: StampedeHistoryUnchecked, exp_alerts: []}
+      - {eval_time: 62m, alertname: StampedeLeaseNotKept, exp_alerts: []}
+      - {eval_time: 62m, alertname: StampedeLeaseRunningOut, exp_alerts: []}
+      - {eval_time: 62m, alertname: StampedeLeaseExhausted, exp_alerts: []}

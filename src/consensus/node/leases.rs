@@ -1,0 +1,42 @@
+//! Hooks for serial leases and the history guard, which `operations::backup::leases` drives.
+
+use std::time::Duration;
+
+use openraft::AsyncRuntime;
+
+use super::Node;
+use crate::consensus::api::{SubmitError, Submitted};
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::proposer::request::Origin;
+use crate::domain::Command;
+use crate::domain::recovery::{LeaseChange, RecoveryCommand};
+use crate::storage::{LedgerStore, LogStore};
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// While it is held, this node as the leader keeps all commands in its queue.
+    pub(crate) fn hold_proposals(&self, is_held: bool) {
+        self.inner.proposer.set_held(is_held);
+    }
+
+    /// Returns the term in which this node leads.
+    pub(crate) fn leader_term(&self) -> Option<u64> {
+        self.leadership().my_term().filter(|_| !self.inner.gate.is_closed())
+    }
+
+    /// Proposes `change` if this node leads. It is never forwarded: a new leader keeps its own lease.
+    pub(crate) async fn set_leases(&self, change: LeaseChange, within: Duration) -> Result<Submitted, SubmitError> {
+        self.submit_from(Origin::Peer, vec![RecoveryCommand::SetLeases(change).into()], within).await
+    }
+
+    /// Returns the commands that this leader saw refused with `LEASE_EXHAUSTED` since the last call.
+    pub(crate) fn take_beyond_lease(&self) -> Vec<Command> {
+        std::mem::take(&mut self.inner.proposer.target().beyond_lease.lock())
+    }
+}

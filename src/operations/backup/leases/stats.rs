@@ -1,0 +1,65 @@
+//! State of the lease keeper and the history guard, for the metrics, the status and the schedule.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::counters::Counter;
+use crate::domain::SeriesCode;
+use crate::operations::exit::Failure;
+use crate::proto::admin::Problem;
+use crate::transport::admin::leases::LeaseHints;
+
+/// The cause of a problem that will stop orders, or has left the cluster without a lease.
+pub(crate) const LEASE_FAILING: &str = "lease";
+
+#[derive(Debug, Default)]
+pub(crate) struct LeaseStats {
+    pub(crate) hints: Arc<LeaseHints>,
+    pub(crate) failures: Counter,
+    /// Stamps per second.
+    pub(crate) rates: Mutex<BTreeMap<SeriesCode, f64>>,
+    /// This node has started, and still waits for its first comparison with the target.
+    pub(super) is_held: AtomicBool,
+    /// On the leader: the leases cannot start at the cluster's feature level.
+    pub(super) awaits_upgrade: AtomicBool,
+    /// On the leader: why the last attempt to keep the lease failed.
+    pub(super) lease_failure: Mutex<Option<Failure>>,
+    /// Why the last attempt to read the target's evidence failed.
+    pub(super) check_failure: Mutex<Option<Failure>>,
+}
+
+impl LeaseStats {
+    pub(crate) fn is_held(&self) -> bool {
+        self.is_held.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn is_failing(&self) -> bool {
+        self.lease_failure.lock().is_some()
+    }
+
+    pub(crate) fn is_unchecked(&self) -> bool {
+        self.check_failure.lock().is_some()
+    }
+
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let problem = |cause: &str, description: String, next: &str| Problem {
+            cause: cause.to_owned(),
+            peer_id: 0,
+            description,
+            next_step: next.to_owned(),
+        };
+        let (lease, check) = (self.lease_failure.lock().clone(), self.check_failure.lock().clone());
+        let lease = lease.map(|it| problem(LEASE_FAILING, format!("the serial lease is not kept: {}", it.message), &it.next));
+        let check = check.map(|it| {
+            problem("history_unchecked", format!("the history is not compared with the target: {}", it.message), &it.next)
+        });
+        let upgrade = self.awaits_upgrade.load(Ordering::Relaxed).then(|| {
+            let next = "upgrade every node, then run `stampede upgrade finalize`";
+            problem("lease_level", "serial leases wait for feature level 2".to_owned(), next)
+        });
+        [lease, check, upgrade].into_iter().flatten().collect()
+    }
+}

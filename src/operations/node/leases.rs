@@ -1,0 +1,57 @@
+//! Start of the lease keeper and the history guard.
+//!
+//! They have a thread and a runtime of their own, so that neither a backup nor a hung target delays
+//! a renewal or a client. They run without a target too, because the ledger may still have a lease.
+
+use tokio::sync::watch;
+
+use super::RunningNode;
+use crate::limits::{LEASE_POLL_MAX, LEASE_POLL_MIN};
+use crate::operations::backup::leases::{Settings, Task};
+use crate::operations::config::Config;
+use crate::operations::exit::{Code, Failure};
+use crate::transport::ClusterNode;
+use crate::transport::admin::Admin;
+
+/// Keeps a node that has a target from proposing, until the guard has compared its history.
+pub(super) fn hold(config: &Config, node: &ClusterNode) {
+    node.hold_proposals(!config.backup.target.is_empty());
+}
+
+/// Runs them until `closed`, and returns `admin` with what they know.
+pub(super) fn start(
+    config: &Config,
+    running: &RunningNode,
+    admin: Admin,
+    mut closed: watch::Receiver<bool>,
+) -> Result<Admin, Failure> {
+    let backup = &config.backup;
+    let archive_interval = Some(backup.archive_interval).filter(|interval| !interval.is_zero());
+    let settings = Settings {
+        // The configuration was validated, so only an empty text is no location.
+        location: backup.target.parse().ok(),
+        data_dir: config.node.data_dir.clone(),
+        has_leases: backup.serial_leases,
+        lease_ahead: backup.lease_ahead,
+        lease_stamps_min: backup.lease_stamps_min,
+        poll_interval: archive_interval.unwrap_or(LEASE_POLL_MAX).clamp(LEASE_POLL_MIN, LEASE_POLL_MAX),
+        check_interval: backup.check_interval,
+    };
+    let task = Task { node: running.node.clone(), source: admin.backup_source(), settings, stats: running.lifecycle.leases() };
+    let admin = admin.with_leases(task.stats.hints.clone());
+    task.prepare();
+    let cannot =
+        |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");
+    let runtime = tokio::runtime::Builder::new_current_thread().thread_name("leases").enable_all().build().map_err(cannot)?;
+    let run = move || {
+        runtime.block_on(async {
+            tokio::select! {
+                () = task.run() => {}
+                _ = closed.wait_for(|is_closed| *is_closed) => {}
+            }
+        });
+        drop(task);
+        runtime.shutdown_background();
+    };
+    std::thread::Builder::new().name("leases".to_owned()).spawn(run).map(|_| admin).map_err(cannot)
+}

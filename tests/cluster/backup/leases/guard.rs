@@ -1,0 +1,163 @@
+//! The history guard: a cluster that its target contradicts halts, and no other does.
+
+use std::fs;
+
+use super::{LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says};
+use crate::backup::assert_refused;
+use crate::backup::restored::NewCluster;
+use crate::harness::{Cluster, until};
+
+const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
+
+fn until_archived(cluster: &Cluster, volume: &Volume) {
+    let applied = cluster.statuses().iter().filter_map(|status| status["applied"].as_u64()).max();
+    until("every write is archived", || {
+        let listed = cluster.stampede(&["backup", "list", volume.target().to_str().unwrap(), "-o", "json"]).stdout;
+        serde_json::from_slice::<serde_json::Value>(&listed)
+            .is_ok_and(|listed| listed[0]["archived_through"].as_u64() >= applied)
+    });
+}
+
+/// Copies all disks, lets `lost` happen, and puts the copies back. The nodes are stopped then.
+fn revert_all_disks(cluster: &mut Cluster, lost: impl FnOnce(&Cluster)) {
+    let copy_of = |cluster: &Cluster, node| cluster.path(&format!("copy-of-{node}"));
+    kill_all(cluster);
+    cluster.nodes().into_iter().for_each(|node| copy(&cluster.data_dir(node), &copy_of(cluster, node)));
+    start_all(cluster, &[]);
+    lost(cluster);
+    kill_all(cluster);
+    for node in cluster.nodes() {
+        fs::remove_dir_all(cluster.data_dir(node)).unwrap();
+        fs::rename(copy_of(cluster, node), cluster.data_dir(node)).unwrap();
+    }
+}
+
+fn assert_halts(cluster: &Cluster, cause: &str) {
+    let metric = format!("stampede_history_halted{{cause=\"{cause}\"}}");
+    until("every node has halted", || cluster.nodes().into_iter().all(|node| cluster.metric(node, &metric) == Some(1)));
+    assert_eq!(until_status_says(cluster, &["the cluster has halted", "stampede recover"]).status.code(), Some(10));
+    assert!(!place(cluster, "CPN", 1).status.success());
+}
+
+#[test]
+fn cluster_on_old_disks_halts_before_it_sells_and_stays_halted() {
+    let volume = Volume::new();
+    let mut cluster = formed(3, &volume, &ARCHIVE);
+    let open = placed(&cluster, "CPN", 1);
+    revert_all_disks(&mut cluster, |cluster| {
+        pay(cluster, &placed(cluster, "CPN", 2));
+        until_archived(cluster, &volume);
+    });
+    let objects = || ["backups", "audit"].map(|folder| volume.0.names(&format!("mounted/backups/{folder}")));
+    let before = objects();
+
+    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
+    assert!(!cluster.stampede(&["order", "pay", &open, "--gateway", "manual"]).status.success());
+    assert_halts(&cluster, "target_history");
+    assert_eq!(objects(), before);
+
+    kill_all(&mut cluster);
+    start_all(&mut cluster, &["backup.target="]);
+    assert_halts(&cluster, "target_history");
+}
+
+#[test]
+fn old_disks_that_sold_without_their_target_halt_when_it_is_back() {
+    let volume = Volume::new();
+    let mut cluster = Cluster::with_settings(1, &[&volume.setting(), ARCHIVE[0]]);
+    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
+    cluster.until_started(1);
+    cluster.form();
+    revert_all_disks(&mut cluster, |cluster| {
+        pay(cluster, &placed(cluster, "CPN", 2));
+        until_archived(cluster, &volume);
+    });
+    volume.unmount();
+    start_all(&mut cluster, &[]);
+    // The log grows beyond the archive's end, so only the hashes differ.
+    (0..3).for_each(|_| pay(&cluster, &placed(&cluster, "CPN", 1)));
+    volume.mount();
+    assert_halts(&cluster, "target_history");
+    assert!(cluster.log(1).contains("has another record"), "{}", cluster.log(1));
+}
+
+#[test]
+fn lease_record_of_a_lost_history_halts_a_cluster_without_an_archive() {
+    let volume = Volume::new();
+    let mut cluster = formed(1, &volume, &[LEASES[0], LEASES[1], "backup.archive_interval=0s"]);
+    until("a backup is taken", || cluster.log(1).contains("backup_created"));
+    revert_all_disks(&mut cluster, |cluster| pay(cluster, &placed(cluster, "CPN", 500)));
+    let records = volume.records();
+    start_all(&mut cluster, &[]);
+    assert_halts(&cluster, "target_history");
+    assert_eq!(volume.records(), records);
+}
+
+#[test]
+fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
+    let volume = Volume::new();
+    let mut cluster = formed(3, &volume, &[&LEASES[..], &["backup.check_interval=1s"]].concat());
+    for round in 1..=4 {
+        let leader = cluster.until_leader();
+        // The refusal starts a renewal, which the signal may interrupt.
+        place(&cluster, "CPN", 2_000 * round);
+        if round % 2 == 0 {
+            cluster.kill(leader);
+            cluster.start(leader);
+        } else {
+            cluster.signal(leader, "-STOP");
+            until("another node leads", || {
+                let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
+                others.any(|node| cluster.metric(node, "stampede_raft_leader_node_id") == Some(node))
+            });
+            cluster.signal(leader, "-CONT");
+        }
+        pay(&cluster, &placed(&cluster, "CPN", 2_000 * round));
+    }
+    volume.until_bounded();
+    assert!(cluster.nodes().into_iter().all(|node| !cluster.log(node).contains("cluster_halted")));
+}
+
+#[test]
+fn unrelated_cluster_neither_halts_nor_takes_the_lease_nor_opens_the_same_series() {
+    let volume = Volume::new();
+    let first = formed(1, &volume, &LEASES);
+    volume.until_bounded();
+    let holder = volume.newest()["holder"].clone();
+    let mut second = Cluster::with_settings(1, &[&volume.setting(), LEASES[0], LEASES[3]]);
+    start_all(&mut second, &[]);
+    second.json(None, &["init", "--name", "other"]);
+    until_status_says(&second, &["belongs to cluster", holder.as_str().unwrap()]);
+    assert_refused(
+        &second.stampede(&["series", "open", "CPN", "--capacity", "100"]),
+        1,
+        &["FLOOR_REQUIRED", "another cluster"],
+    );
+    second.json(None, &["series", "open", "NEW", "--capacity", "100"]);
+    pay(&second, &placed(&second, "NEW", 1));
+    pay(&first, &placed(&first, "CPN", 500));
+    assert_eq!(volume.newest()["holder"], holder);
+}
+
+#[test]
+fn restore_halts_the_old_cluster_and_its_successor_renews_in_the_same_target() {
+    let volume = Volume::new();
+    let mut old = formed(1, &volume, &LEASES);
+    pay(&old, &placed(&old, "CPN", 2));
+    until_archived(&old, &volume);
+    volume.until_bounded();
+    kill_all(&mut old);
+
+    let mut new = NewCluster::of(1);
+    new.cluster = Cluster::with_settings(1, &[&[volume.setting().as_str()], &LEASES[..]].concat());
+    let restored = new.json(&["backup", "restore", volume.target().to_str().unwrap()]);
+    assert_eq!(restored["gaps"][0]["basis"], "lease");
+    new.start();
+    let new = new.init();
+    pay(&new, &placed(&new, "CPN", 500));
+
+    start_all(&mut old, &[]);
+    assert_halts(&old, "restored_elsewhere");
+    pay(&new, &placed(&new, "CPN", 5_000));
+    assert_eq!(volume.newest()["holder"], restored["cluster_id"]);
+}

@@ -1,0 +1,116 @@
+//! Serial leases and the history guard, on real nodes.
+
+mod guard;
+mod keeper;
+mod s3;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+use super::Folder;
+use crate::harness::{Cluster, until};
+
+const FREE: &str = "stampede_lease_free_serials{series=\"CPN\"}";
+/// Leases of 20 stamps, unless more were sold in the last second.
+const LEASES: [&str; 4] =
+    ["backup.serial_leases=true", "backup.lease_stamps_min=20", "backup.lease_ahead=1s", "backup.archive_interval=100ms"];
+
+/// A folder target on a volume that can be taken away.
+struct Volume(Folder);
+
+impl Volume {
+    fn new() -> Self {
+        let volume = Self(Folder::new());
+        fs::create_dir_all(volume.target()).unwrap();
+        volume
+    }
+
+    fn target(&self) -> PathBuf {
+        self.0.path("mounted/backups")
+    }
+
+    fn setting(&self) -> String {
+        format!("backup.target={}", self.target().display())
+    }
+
+    fn unmount(&self) {
+        fs::rename(self.0.path("mounted"), self.0.path("away")).unwrap();
+    }
+
+    fn mount(&self) {
+        fs::rename(self.0.path("away"), self.0.path("mounted")).unwrap();
+    }
+
+    fn records(&self) -> Vec<PathBuf> {
+        let names = self.0.names("mounted/backups/leases").into_iter().filter(|name| name != "probe");
+        names.map(|name| self.target().join("leases").join(name)).collect()
+    }
+
+    fn newest(&self) -> Value {
+        self.records().last().map_or(Value::Null, |path| serde_json::from_slice(&fs::read(path).unwrap()).unwrap_or_default())
+    }
+
+    fn until_bounded(&self) {
+        until("the lease is bounded", || self.newest()["is_bounded"] == true && self.newest()["series"][0].is_object());
+    }
+}
+
+fn start_all(cluster: &mut Cluster, settings: &[&str]) {
+    cluster.nodes().into_iter().for_each(|node| cluster.start_with(node, settings));
+    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+}
+
+fn kill_all(cluster: &mut Cluster) {
+    cluster.nodes().into_iter().for_each(|node| cluster.kill(node));
+}
+
+fn formed(nodes: usize, volume: &Volume, settings: &[&str]) -> Cluster {
+    let mut cluster = Cluster::with_settings(nodes, &[&[volume.setting().as_str()], settings].concat());
+    start_all(&mut cluster, &[]);
+    cluster.form();
+    cluster
+}
+
+fn place(cluster: &Cluster, series: &str, quantity: u64) -> Output {
+    cluster.stampede(&[
+        "order",
+        "place",
+        "--series",
+        series,
+        "--quantity",
+        &quantity.to_string(),
+        "--timeout",
+        "1s",
+        "-o",
+        "json",
+    ])
+}
+
+/// Places an order, as a client that retries does, and returns its id.
+fn placed(cluster: &Cluster, series: &str, quantity: u64) -> String {
+    let (id, quantity) = (uuid::Uuid::now_v7().to_string(), quantity.to_string());
+    let args = ["order", "place", "--order-id", &id, "--series", series, "--quantity", &quantity];
+    until("the order is placed", || cluster.stampede(&args).status.success());
+    id
+}
+
+fn pay(cluster: &Cluster, order: &str) {
+    assert_eq!(cluster.json(None, &["order", "pay", order, "--gateway", "manual"])["outcome"], "applied");
+}
+
+/// Waits until `status` prints all of `phrases`, and returns its output.
+fn until_status_says(cluster: &Cluster, phrases: &[&str]) -> Output {
+    let mut last = None;
+    until(&format!("`status` says {phrases:?}"), || {
+        let output = last.insert(cluster.stampede(&["status"]));
+        phrases.iter().all(|phrase| String::from_utf8_lossy(&output.stderr).contains(phrase))
+    });
+    last.unwrap()
+}
+
+fn copy(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+}

@@ -1,0 +1,134 @@
+//! Leases in S3: the conditional writes of SeaweedFS, and stores that lack them.
+
+use std::io::{Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::process::Command;
+use std::sync::Barrier;
+use std::thread;
+
+use serde_json::Value;
+
+use super::{LEASES, pay, placed, until_status_says};
+use crate::backup::restored::NewCluster;
+use crate::backup::s3::{SECRET, Server};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+
+type Variables = Vec<(&'static str, String)>;
+
+/// Starts a cluster of one node, without the machine's own AWS and proxy settings.
+fn start(target: &str, variables: &Variables) -> Cluster {
+    let mut cluster = Cluster::with_settings(1, &[&[format!("backup.target={target}").as_str()], &LEASES[..]].concat());
+    start_node(&mut cluster, variables);
+    cluster.form();
+    cluster
+}
+
+fn start_node(cluster: &mut Cluster, variables: &Variables) {
+    let mut clean = Command::new("env");
+    clean.arg("-i").args(variables.iter().map(|(name, value)| format!("{name}={value}")));
+    cluster.start_within(1, clean);
+    cluster.until_started(1);
+}
+
+/// Stops `old` once it has a backup, and restores that.
+fn restore(old: &mut Cluster, target: &str, variables: &Variables) -> Value {
+    until("a backup is taken", || old.log(1).contains("backup_created"));
+    old.kill(1);
+    let new = NewCluster::of(1);
+    let mut command = new.command(&["backup", "restore", target, "-o", "json"]);
+    let output = command.env_clear().envs(variables.iter().cloned()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Serves the port of `s3` without `If-None-Match`. That breaks a signature, so requests have none.
+fn without_conditions(s3: &Server) -> Variables {
+    const HEADER: &[u8] = b"\r\nif-none-match:";
+    let (listener, port) = (TcpListener::bind("127.0.0.1:0").unwrap(), s3.port());
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    let forward = |mut from: TcpStream, mut to: TcpStream| {
+        thread::spawn(move || {
+            let mut buffer = vec![0; 64 * 1024];
+            while let Ok(read @ 1..) = from.read(&mut buffer) {
+                if let Some(at) = buffer[..read].windows(HEADER.len()).position(|text| text.eq_ignore_ascii_case(HEADER)) {
+                    buffer[at + 2] = b'x';
+                }
+                if to.write_all(&buffer[..read]).is_err() {
+                    break;
+                }
+            }
+            let _ = to.shutdown(Shutdown::Both);
+        })
+    };
+    thread::spawn(move || {
+        while let Ok((client, _)) = listener.accept()
+            && let Ok(server) = TcpStream::connect(("127.0.0.1", port))
+        {
+            forward(client.try_clone().unwrap(), server.try_clone().unwrap());
+            forward(server, client);
+        }
+    });
+    let mut variables = s3.variables(SECRET).to_vec();
+    variables[0].1 = endpoint;
+    variables.push(("AWS_SKIP_SIGNATURE", "true".to_owned()));
+    variables
+}
+
+#[test]
+fn one_of_many_conditional_writes_at_once_succeeds() {
+    const WRITERS: usize = 8;
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let create = |key: usize, content: usize, barrier: &Barrier| {
+        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        let request = format!("PUT /backups/{key} HTTP/1.0\r\nIf-None-Match: *\r\nContent-Length: 1\r\n\r\n{content}");
+        barrier.wait();
+        stream.write_all(request.as_bytes()).unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        response.split(' ').nth(1).unwrap().to_owned()
+    };
+    until("the bucket takes writes", || create(0, 0, &Barrier::new(1)) == "200");
+    for key in 1..=25 {
+        let (barrier, create) = (&Barrier::new(WRITERS), &create);
+        let mut codes: Vec<String> = thread::scope(|scope| {
+            let writers: Vec<_> = (0..WRITERS).map(|writer| scope.spawn(move || create(key, writer, barrier))).collect();
+            writers.into_iter().map(|writer| writer.join().unwrap()).collect()
+        });
+        codes.sort();
+        assert!(codes[0] == "200" && codes[1..].iter().all(|code| code == "412"), "{codes:?}");
+    }
+}
+
+#[test]
+fn lease_in_s3_is_renewed_and_a_restore_takes_it() {
+    let Some(s3) = Server::start() else { return };
+    let (target, variables) = ("s3://backups/leased", s3.variables(SECRET).to_vec());
+    let mut old = start(target, &variables);
+    until("the lease is bounded", || old.log(1).contains("\"record\":2"));
+    pay(&old, &placed(&old, "CPN", 500));
+    let gap = restore(&mut old, target, &variables)["gaps"][0].clone();
+    assert!(gap["basis"] == "lease" && (500..1_000_000).contains(&gap["end_number"].as_u64().unwrap()), "{gap}");
+    start_node(&mut old, &variables);
+    until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
+}
+
+#[test]
+fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let (honest, ignoring) = (s3.variables(SECRET).to_vec(), without_conditions(&s3));
+    let refusing = [honest.clone(), vec![("AWS_CONDITIONAL_PUT", "disabled".to_owned())]].concat();
+    for (target, variables) in [("s3://backups/ignoring", &ignoring), ("s3://backups/refusing", &refusing)] {
+        let cluster = start(target, variables);
+        until_status_says(&cluster, &["has no conditional writes", "backup.serial_leases"]);
+        pay(&cluster, &placed(&cluster, "CPN", 500));
+        assert_eq!(cluster.metric(1, "stampede_lease_active"), Some(0));
+    }
+
+    let mut old = start("s3://backups/leased", &honest);
+    until("the lease is bounded", || old.log(1).contains("\"record\":2"));
+    pay(&old, &placed(&old, "CPN", 500));
+    assert_eq!(restore(&mut old, "s3://backups/leased", &ignoring)["gaps"][0]["basis"], "sealed");
+    start_node(&mut old, &honest);
+    until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
+}
