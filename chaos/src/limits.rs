@@ -364,6 +364,13 @@ pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
 pub const RESTORE_COMMAND_DEADLINE: Duration = Duration::from_secs(120);
 /// Lost issues whose serials are verified after a restore.
 pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
+/// Lost orders that the portals bring up to date concurrently. More would slow down the buyers.
+pub(crate) const LOST_ORDERS_IN_FLIGHT_MAX: usize = 16;
+/// Time for the leader to issue the orders whose payments came first. It needs about 100 ms.
+pub(crate) const REAPPLY_DEADLINE: Duration = Duration::from_secs(10);
+/// In a scenario with a disaster, the longest pause before a buyer stamps a document. It is a large
+/// part of the lag, so that a restore keeps some sales and loses their stampings.
+pub(crate) const STAMPING_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
 pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;

@@ -191,6 +191,12 @@ invariants! {
     BulkLoad, "V28", "every order of a bulk load is issued in time",
     "With `traffic.bulk`, the issue of exactly `orders` orders is acknowledged in its series, or the \
      run is inconclusive. As an objective, the last comes at most `within` after the warm-up began.";
+
+    AfterRestore, "V29", "after a restore, no code is used twice and no money paid twice",
+    "By the responses of both clusters, no code is on two documents, and a lost document verifies \
+     after its receipt. While the recovery is open, no stamp on a lost document is voided and no \
+     refund settled. No refund is paid twice, a payment that arrives ahead of its lost order ends \
+     in stamps, and the reported loss covers the real one.";
 }
 
 impl Invariant {
@@ -219,11 +225,11 @@ mod tests {
 
     #[test]
     fn ids_are_numbered_in_order() {
-        assert_eq!(Invariant::ALL.len(), 28);
+        assert_eq!(Invariant::ALL.len(), 29);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V29", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V30", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]

@@ -72,7 +72,7 @@ impl Client {
                     self.late_responses
                         .record_violation(format!("node {node}: batch {batch_id} got {got} results for {wanted} commands"));
                 }
-                return requests.iter().map(|_| outcome(results.next())).collect();
+                return requests.iter().map(|_| outcome(results.next(), &self.receipts)).collect();
             }
             Ok(Err(status)) => outcome_of_status(&status, false),
             Err(_) => Outcome::Unknown { why: format!("no answer within {} ms", limits::BATCH_TIMEOUT.as_millis()).into() },

@@ -158,6 +158,11 @@ pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "StampDocument")
 }
 
+pub(super) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
+    let answer = order_id(&response.order_id).map(|order| WriteAnswer::Redeemed { order, code: response.code.into() });
+    or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RedeemReceipt")
+}
+
 pub(super) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
     // A missing mark is recorded as missing: the checker knows which responses may lack it.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
@@ -182,6 +187,9 @@ pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
         v1::SerialStatus::Forged | v1::SerialStatus::Test => Some(ReadAnswer::SerialForged),
         v1::SerialStatus::Unknown => Some(ReadAnswer::SerialUnknown),
         v1::SerialStatus::Gap => Some(ReadAnswer::SerialInGap),
+        v1::SerialStatus::Issued if response.unconfirmed => {
+            holder().map(|order| ReadAnswer::SerialUnconfirmed { order, issued_at_ms })
+        }
         v1::SerialStatus::Issued => holder().map(|order| ReadAnswer::SerialIssued { order, issued_at_ms }),
         v1::SerialStatus::Stamped => {
             holder().map(|order| ReadAnswer::SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches })

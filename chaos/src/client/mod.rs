@@ -23,6 +23,7 @@ mod convert;
 mod failures;
 mod notices;
 mod operators;
+mod receipts;
 mod renewing;
 mod rest;
 mod slots;
@@ -50,6 +51,7 @@ pub(crate) use channel::{channel, channel_without_metadata};
 pub use classify::outcome_of_status;
 use failures::FailedCalls;
 pub use notices::ReversedCharge;
+use receipts::Receipts;
 pub(crate) use renewing::Renewing;
 use rest::Rest;
 pub(crate) use rest::{RestShare, rest_problem};
@@ -140,6 +142,7 @@ pub struct Client {
     late_responses: Arc<LateResponses>,
     pub(crate) failed_calls: FailedCalls,
     pub(crate) rest_share: RestShare,
+    pub(crate) receipts: Arc<Receipts>,
 }
 
 /// State for responses that no caller waits for any more.
@@ -212,9 +215,10 @@ impl Client {
         let gateways = Arc::new(gateways.clone());
         let aftermath =
             Arc::new(LateResponses { listeners: TaskGroup::new(limits::LATE_CALLS_MAX), violations: Mutex::default() });
+        let receipts = Arc::<Receipts>::default();
         let stream = |address: &NodeAddress, nth, role| {
             let address = NodeAddress { door: address.door.in_role(role), ..address.clone() };
-            Stream::open(&address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath))
+            Stream::open(&address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath), Arc::clone(&receipts))
         };
         let webhook = |address: &NodeAddress| {
             let gateways = Arc::clone(&gateways);
@@ -236,6 +240,7 @@ impl Client {
             late_responses: aftermath,
             failed_calls: FailedCalls::default(),
             rest_share: RestShare::default(),
+            receipts,
         }
     }
 
@@ -272,7 +277,8 @@ impl Client {
                 // tonic's channel times out at exactly the deadline that it sends. The node's own
                 // error arrives in time only because the node responds a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
-                let answer = call_unary(node.unary.get(), call.request.clone(), wire_deadline).boxed();
+                let answer =
+                    call_unary(node.unary.get(), call.request.clone(), wire_deadline, Arc::clone(&self.receipts)).boxed();
                 self.send_single(node, call, answer, self.attempt_deadline, beside).await
             }
             Transport::Rest { deadline_on_wire } => {
@@ -291,8 +297,9 @@ impl Client {
     /// A malformed response is also a protocol violation, or else a retry over gRPC would hide it.
     fn call_rest(&self, node: &NodeClient, request: Request, deadline: Option<Duration>) -> BoxFuture<'static, Outcome> {
         let (id, rest, late_responses) = (node.node, node.rest.get(), Arc::clone(&self.late_responses));
+        let receipts = Arc::clone(&self.receipts);
         Box::pin(async move {
-            rest.call(&request, deadline).await.unwrap_or_else(|malformed| {
+            rest.call(&request, deadline, &receipts).await.unwrap_or_else(|malformed| {
                 let why = format!("node {id} sent a malformed REST response: {malformed}");
                 late_responses.record_violation(why.clone());
                 Outcome::Unknown { why: why.into() }
@@ -408,7 +415,7 @@ fn record_invoke(
 
 /// Sends a message with one method of a client. `$outcome` converts the response.
 macro_rules! call {
-    ($client:expr, $method:ident, $message:expr, $is_read:expr, $deadline:expr, $outcome:path) => {{
+    ($client:expr, $method:ident, $message:expr, $is_read:expr, $deadline:expr, $outcome:expr) => {{
         let mut message = tonic::Request::new($message);
         if let Some(deadline) = $deadline {
             message.set_timeout(deadline);

@@ -14,7 +14,9 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-use super::{Call, CallResult, ExtraRecord, LateResponses, NodeAddress, classify, convert, issuance_client, record_invoke};
+use super::{
+    Call, CallResult, ExtraRecord, LateResponses, NodeAddress, Receipts, classify, convert, issuance_client, record_invoke,
+};
 use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
 use crate::host::network::Renewal;
 use crate::limits;
@@ -49,10 +51,11 @@ impl Stream {
         recorder: Recorder,
         attempt_deadline: Duration,
         aftermath: Arc<LateResponses>,
+        receipts: Arc<Receipts>,
     ) -> Self {
         let (queue, items) = mpsc::channel(limits::STREAM_QUEUE_MAX);
         let next_batch = (u64::from(address.node) * STREAMS_MAX + nth) << 40;
-        let sender = Sender { recorder, attempt_deadline, late_responses: aftermath, node: address.node, next_batch };
+        let sender = Sender { recorder, attempt_deadline, late_responses: aftermath, receipts, node: address.node, next_batch };
         tokio::spawn(run(address.clone(), items, sender));
         Self { queue }
     }
@@ -163,6 +166,7 @@ struct Sender {
     recorder: Recorder,
     attempt_deadline: Duration,
     late_responses: Arc<LateResponses>,
+    receipts: Arc<Receipts>,
     node: u16,
     /// Each stream has its own range, so that batch numbers are unique in a run.
     next_batch: u64,
@@ -199,7 +203,7 @@ impl Sender {
     }
 
     fn record_late(&self, op: OpId, result: CommandResult) -> Result<(), HistoryClosed> {
-        let late = Return { op, at_ns: self.recorder.now_ns(), outcome: outcome(Some(result)) };
+        let late = Return { op, at_ns: self.recorder.now_ns(), outcome: outcome(Some(result), &self.receipts) };
         self.recorder.record(Record::LateReturn(late))
     }
 
@@ -256,7 +260,7 @@ impl SentBatches {
         if let Some(waiting) = self.waiting.remove(&batch) {
             let ops = waiting.iter().map(|waiting| waiting.op).collect();
             for waiting in waiting {
-                sender.settle(waiting, outcome(results.next()))?;
+                sender.settle(waiting, outcome(results.next(), &sender.receipts))?;
             }
             self.settle(batch, SettledBatch { ops, is_answered: true, late_permit: None });
         } else if let Some(settled) = self.settled.get_mut(&batch) {
@@ -308,13 +312,13 @@ impl SentBatches {
     }
 }
 
-pub(super) fn outcome(result: Option<CommandResult>) -> Outcome {
+pub(super) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Outcome {
     match result.and_then(|result| result.result) {
         Some(command_result::Result::PlaceOrder(response)) => convert::placed(response),
-        Some(command_result::Result::RecordPayment(response)) => convert::recorded(response),
+        Some(command_result::Result::RecordPayment(response)) => receipts.recorded(response),
         Some(command_result::Result::CancelOrder(response)) => convert::cancelled(response),
         Some(command_result::Result::VoidOrder(response)) => convert::voided(response),
-        Some(command_result::Result::StampDocument(response)) => convert::stamped(response),
+        Some(command_result::Result::StampDocument(response)) => receipts.stamped(response),
         Some(command_result::Result::StampFromAccount(_)) => {
             Outcome::Unknown { why: "the batch was answered with the result of a command that no drill sends".into() }
         }
@@ -347,7 +351,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
         let aftermath = Arc::new(LateResponses { listeners: TaskGroup::new(8), violations: Mutex::default() });
-        let mut sender = Sender { recorder, attempt_deadline, late_responses: aftermath, node: 2, next_batch: 0 };
+        let mut sender =
+            Sender { recorder, attempt_deadline, late_responses: aftermath, receipts: Arc::default(), node: 2, next_batch: 0 };
         let (outbound_sender, outbound) = mpsc::channel(1);
         let mut sent = SentBatches::default();
         let item = |order: u8| Submission {

@@ -1,13 +1,16 @@
 //! Unary calls, each on the connection and in the role of its kind of caller.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Channel, NodeAddress, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
+use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::payment_service_client::PaymentServiceClient;
+use crate::proto::v1::RedeemReceiptRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
+use crate::proto::v1::receipt_service_client::ReceiptServiceClient;
 
 /// Clients for unary calls, one for each connection.
 #[derive(Clone)]
@@ -18,6 +21,7 @@ pub(super) struct Unary {
     gateways: IssuanceServiceClient<Channel>,
     /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
     payment_reads: IssuanceServiceClient<Channel>,
+    redemptions: ReceiptServiceClient<Channel>,
     operators: AdminServiceClient<Channel>,
     clerks: PaymentServiceClient<Channel>,
 }
@@ -29,7 +33,15 @@ impl Unary {
         let clerk = || issuance_client(client, &dialer.in_role(Role::Clerk));
         let payment_reads = if dialer.has_tls() { clerk() } else { public.clone() };
         let clerks = PaymentServiceClient::new(channel(admin, &dialer.in_role(Role::Clerk)));
-        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, dialer)), clerks }
+        let redemptions = ReceiptServiceClient::new(channel(client, &dialer.in_role(Role::Portal)));
+        Self {
+            public,
+            gateways: clerk(),
+            payment_reads,
+            redemptions,
+            operators: AdminServiceClient::new(channel(admin, dialer)),
+            clerks,
+        }
     }
 
     /// The client whose role allows this command of a batch.
@@ -38,23 +50,28 @@ impl Unary {
     }
 }
 
-pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {
-    let Unary { mut public, mut gateways, mut payment_reads, operators, clerks } = client;
+pub(super) async fn call_unary(
+    client: Unary,
+    request: Request,
+    deadline: Option<Duration>,
+    receipts: Arc<Receipts>,
+) -> Outcome {
+    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks } = client;
     macro_rules! public {
-        ($method:ident, $message:expr, $outcome:path) => {
+        ($method:ident, $message:expr, $outcome:expr) => {
             call!(public, $method, $message, !request.is_write(), deadline, $outcome)
         };
     }
     match &request {
         Request::PlaceOrder { .. } => public!(place_order, convert::place_order(&request), convert::placed),
         Request::RecordPayment { .. } => {
-            call!(gateways, record_payment, convert::record_payment(&request), false, deadline, convert::recorded)
+            call!(gateways, record_payment, convert::record_payment(&request), false, deadline, |it| receipts.recorded(it))
         }
         Request::CancelOrder { .. } => public!(cancel_order, convert::cancel_order(&request), convert::cancelled),
         Request::VoidOrder { .. } => public!(void_order, convert::void_order(&request), convert::voided),
-        Request::StampDocument { .. } => public!(stamp_document, convert::stamp_document(&request), convert::stamped),
+        Request::StampDocument { .. } => public!(stamp_document, convert::stamp_document(&request), |it| receipts.stamped(it)),
         Request::GetOrder { order, consistency } => {
-            public!(get_order, convert::get_order(order, *consistency), convert::order_read)
+            public!(get_order, convert::get_order(order, *consistency), |it| receipts.order_read(it))
         }
         Request::GetPayment { payment, consistency } => {
             call!(
@@ -68,6 +85,10 @@ pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option
         }
         Request::VerifySerial { code, consistency, document } => {
             public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
+        }
+        Request::RedeemReceipt { account, receipt, .. } => {
+            let redeem = RedeemReceiptRequest { recovery_receipt: receipt.to_string(), account_id: account.to_string() };
+            call!(redemptions, redeem_receipt, redeem, false, deadline, convert::redeemed)
         }
         of_clerks!() => operators::call_payments(clerks, request, deadline).await,
         of_operators!() => operators::call_admin(operators, request, deadline).await,

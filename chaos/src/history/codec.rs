@@ -155,6 +155,7 @@ coded_enum! {
         17 ReversePayment { payment, reference, kind, amount },
         18 CorrectEntry { payment, entry, reason },
         19 VoidForSellerFault { order },
+        20 RedeemReceipt { order, stamping, account, receipt },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },
@@ -162,13 +163,14 @@ coded_enum! {
     WriteAnswer {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled, 5 Voided { refund_idr },
         6 Stamped { series, number, code }, 7 RefundSettled, 8 PolicySet, 9 Noticed { outcome },
-        10 Reversed(reversed), 11 ReversalNoticed(effect), 12 Corrected(correction),
+        10 Reversed(reversed), 11 ReversalNoticed(effect), 12 Corrected(correction), 13 Redeemed { order, code },
     }
     ReadAnswer {
         1 Absent, 2 Order(order), 3 Payment(payment), 4 SerialForged, 5 SerialUnknown, 6 SerialIssued { order, issued_at_ms },
         7 SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches }, 8 SerialVoided { order, issued_at_ms, voided_at_ms },
         9 Policy(policy), 10 RefundsDue { refunds, next_page_token },
         11 Orders { orders, next_page_token }, 12 Payments { payments, next_page_token }, 13 SerialInGap,
+        14 SerialUnconfirmed { order, issued_at_ms },
     }
     OrderState { 1 AwaitingPayment, 2 Issued, 3 Cancelled, 4 Expired, 5 Voided }
     PaymentOutcome { 1 Applied, 2 OrderUnknown, 3 OrderCancelled, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 OrderVoided }

@@ -119,6 +119,11 @@ impl RunFolder {
         self.root.join("statement.csv")
     }
 
+    /// The output of `stampede recover status` once the recovery from a disaster has finished.
+    pub(crate) fn recovery_status(&self) -> PathBuf {
+        self.root.join("recovery-status.json")
+    }
+
     /// Scratch space of the checker.
     #[must_use]
     pub fn scratch(&self) -> PathBuf {

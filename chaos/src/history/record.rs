@@ -176,6 +176,14 @@ pub enum Request {
         void_refund_percent: u32,
         void_window_ms: i64,
     },
+    /// The receipt is opaque, so `order` and `stamping` record what it stands for.
+    RedeemReceipt {
+        order: OrderId,
+        /// The document and its serial. `None` for the receipt of a sale.
+        stamping: Option<Box<(Digest, SeriesCode, u64)>>,
+        account: Text,
+        receipt: Text,
+    },
     GetOrder {
         order: OrderId,
         consistency: Consistency,
@@ -216,6 +224,7 @@ impl Request {
             | Self::VoidOrder { .. }
             | Self::StampDocument { .. }
             | Self::SettleRefund { .. }
+            | Self::RedeemReceipt { .. }
             | Self::SetPolicy { .. } => true,
             Self::GetOrder { .. }
             | Self::GetPayment { .. }
@@ -314,6 +323,11 @@ pub enum WriteAnswer {
     /// The response to a gateway's notification of a reversal.
     ReversalNoticed(ReversalEffect),
     Corrected(Box<CorrectionSeen>),
+    /// The code is empty for the receipt of a sale.
+    Redeemed {
+        order: OrderId,
+        code: Text,
+    },
 }
 
 impl WriteAnswer {
@@ -347,6 +361,11 @@ pub enum ReadAnswer {
     /// The history that a restore lost may have issued it.
     SerialInGap,
     SerialIssued {
+        order: OrderId,
+        issued_at_ms: i64,
+    },
+    /// Issued before a restore, so it may be on a document that the ledger does not know.
+    SerialUnconfirmed {
         order: OrderId,
         issued_at_ms: i64,
     },

@@ -1,6 +1,7 @@
 //! Model rules for issued orders: stamping documents, voiding orders and settling refunds.
 
-use super::ledger::{FIRST_POLICY, Issued, Ledger, Policy, Refund, Settled};
+use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
+use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Text, withdrawn_idr};
 
@@ -34,24 +35,40 @@ impl Ledger {
         if !documents.is_empty() {
             return refused(place, "ORDER_STAMPED", vec![]);
         }
-        let (policy, is_buyers) = (self.policy().1, reason == RefundReason::Void);
+        let is_buyers = reason == RefundReason::Void;
+        if is_buyers && self.is_recovery_open() {
+            return refused(place, "RECOVERY_OPEN", vec![]);
+        }
         // The window includes its last millisecond.
-        if is_buyers && self.now_ms > at_ms.saturating_add(policy.void_window_ms) {
+        if is_buyers && self.now_ms > self.void_window_start_ms(*at_ms).saturating_add(self.policy().1.void_window_ms) {
             return refused(place, "VOID_WINDOW_CLOSED", vec![]);
         }
-        let (paid_by, stamps) = (paid_by.clone(), order.valid_stamps());
-        let (payment, before) = (&self.payments[&paid_by], self.balance(&paid_by));
-        let share_idr =
-            if is_buyers { refund_amount(order.amount_idr, policy.void_refund_percent) } else { payment.amount_idr };
-        let refund_idr = (share_idr - withdrawn_idr(&payment.reversals)).max(0);
-        self.count_as_void(id, stamps);
+        executed(place, self.void(place, id, reason))
+    }
+
+    /// What a void of an issued order owes.
+    pub(super) fn void_refund_idr(&self, order: &Order, reason: RefundReason) -> i64 {
+        let payment = &self.payments[&order.issued.as_ref().expect("the caller has seen that it is issued").paid_by];
+        let share_idr = match reason {
+            RefundReason::Void => refund_amount(order.amount_idr, self.policy().1.void_refund_percent),
+            _ => payment.amount_idr,
+        };
+        (share_idr - withdrawn_idr(&payment.reversals)).max(0)
+    }
+
+    /// Voids an order that is issued and unused.
+    pub(super) fn void(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Answer {
+        let order = &self.orders[&id];
+        let paid_by = order.issued.as_ref().expect("the caller has seen that it is issued").paid_by.clone();
+        let (refund_idr, before) = (self.void_refund_idr(order, reason), self.balance(&paid_by));
+        self.count_as_void(id, order.valid_stamps());
         self.leave_state(id, OrderState::Voided, place);
         self.totals.orders_voided += 1;
         if refund_idr > 0 {
             self.owe(place, &paid_by, id, refund_idr, reason);
         }
         self.rebalance(&paid_by, before);
-        executed(place, Answer::Voided { refund_idr })
+        Answer::Voided { refund_idr }
     }
 
     pub(super) fn owe(&mut self, place: Place, payment: &PaymentName, order: OrderId, amount_idr: i64, reason: RefundReason) {
@@ -63,14 +80,11 @@ impl Ledger {
     }
 
     pub(super) fn stamp_document(&mut self, place: Place, id: OrderId, document: Digest) -> Reply {
-        let now = self.now(place);
-        let Some(order) = self.orders.get_mut(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
-        let Some(issued) = &mut order.issued else { return refused(place, "ORDER_NOT_ISSUED", vec![]) };
-        let series = order.series;
-        let stamp = |at: usize| Answer::Stamped { series, number: issued.first_number + at as u64 };
-        if let Some(at) = issued.documents.iter().position(|(there, _)| *there == document) {
-            return replay(issued.documents[at].1.place, stamp(at));
+        let Some(order) = self.orders.get(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
+        if let Some(Stamping { serial: (series, number), stamped, .. }) = self.stamping(id, &document) {
+            return replay(stamped.place, Answer::Stamped { series, number });
         }
+        let Some(issued) = &order.issued else { return refused(place, "ORDER_NOT_ISSUED", vec![]) };
         if order.state == OrderState::Voided {
             return refused(place, "ORDER_VOIDED", vec![]);
         }
@@ -78,13 +92,31 @@ impl Ledger {
         if next >= (order.quantity - issued.revoked) as usize {
             return refused(place, "ORDER_EXHAUSTED", vec![]);
         }
-        let answer = stamp(next);
-        issued.documents.push((document, now));
+        if self.is_unconfirmed(order) {
+            return self.stamp_with_replacement(place, id, document);
+        }
+        let (answer, now) =
+            (Answer::Stamped { series: order.series, number: issued.first_number + next as u64 }, self.now(place));
+        self.orders[&id].issued.as_mut().expect("found above").documents.push((document, now));
         self.totals.stampings += 1;
         executed(place, answer)
     }
 
     pub(super) fn settle_refund(&mut self, place: Place, payment: &PaymentName, amount_idr: i64, reference: &Text) -> Reply {
+        if self.is_recovery_open() && self.refunds.get(payment).is_some_and(|refund| refund.settled.is_none()) {
+            return refused(place, "RECOVERY_OPEN", vec![]);
+        }
+        self.settle_refund_now(place, payment, amount_idr, reference)
+    }
+
+    /// Settles whether or not a recovery is open.
+    pub(super) fn settle_refund_now(
+        &mut self,
+        place: Place,
+        payment: &PaymentName,
+        amount_idr: i64,
+        reference: &Text,
+    ) -> Reply {
         let Some(refund) = self.refunds.get(payment) else { return refused(place, "REFUND_UNKNOWN", vec![]) };
         if let Some((there, settled)) = &refund.settled {
             let differs = differing(&[("amount_idr", refund.amount_idr != amount_idr), ("reference", there != reference)]);

@@ -38,6 +38,12 @@ pub(crate) fn request(request: &Request) -> String {
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
             format!("set policy {version}: void within {void_window_ms} ms, {void_refund_percent} % back")
         }
+        Request::RedeemReceipt { order, stamping, .. } => match stamping.as_deref() {
+            Some((_, series, number)) => {
+                format!("redeem the receipt of stamp {}/{number} of order {}", series_text(*series), order_text(*order))
+            }
+            None => format!("redeem the receipt of the sale of order {}", order_text(*order)),
+        },
         Request::GetOrder { order, consistency } => format!("get order {} ({consistency:?})", order_text(*order)),
         Request::GetPayment { payment, consistency } => format!("get payment {} ({consistency:?})", name(payment)),
         Request::VerifySerial { code, consistency, .. } => format!("verify serial {code} ({consistency:?})"),
@@ -69,6 +75,7 @@ fn name(payment: &PaymentName) -> String {
 pub(crate) fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
+        LoggedCommand::Recovery(command) => format!("recovery: {command:?}"),
         LoggedCommand::OfOtherLedger => "a command of another ledger".into(),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
         LoggedCommand::RecordRestore { old_cluster_id, .. } => format!("record the restore of cluster {old_cluster_id}"),
@@ -129,6 +136,7 @@ pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
         WriteAnswer::PolicySet => Answer::PolicySet,
         WriteAnswer::Reversed(ref reversed) => Answer::Reversed(reversed.clone()),
         WriteAnswer::ReversalNoticed(effect) => return reversal(effect),
+        WriteAnswer::Redeemed { order, ref code } => return format!("receipt of order {} redeemed {code}", order_text(order)),
         WriteAnswer::Corrected(ref correction) => Answer::Corrected(correction.clone()),
     })
 }
@@ -158,6 +166,9 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         }
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),
         Answer::OfOtherLedger => "no effect on this ledger".into(),
+        Answer::Recovered { steps, .. } => {
+            format!("done: [{}]", steps.iter().map(|(_, step)| model_answer(step)).collect::<Vec<_>>().join("; "))
+        }
         Answer::RestoreRecorded => "restore recorded".into(),
         Answer::SerialsSkipped { first_number, end_number } => format!("serials {first_number}..{end_number} skipped"),
         Answer::Refused { reason, differs } if differs.is_empty() => format!("refused: {reason}"),
@@ -177,6 +188,7 @@ fn read_answer(answer: &ReadAnswer) -> String {
         ReadAnswer::SerialUnknown => "serial unknown".into(),
         ReadAnswer::SerialInGap => "serial in a gap".into(),
         ReadAnswer::SerialIssued { order, .. } => format!("serial issued to order {}", order_text(*order)),
+        ReadAnswer::SerialUnconfirmed { order, .. } => format!("serial of order {}, unconfirmed", order_text(*order)),
         ReadAnswer::SerialStamped { order, .. } => format!("serial of order {}, on a document", order_text(*order)),
         ReadAnswer::SerialVoided { order, .. } => format!("serial of order {}, voided", order_text(*order)),
         ReadAnswer::Policy(policy) => format!("policy {}", policy.version),

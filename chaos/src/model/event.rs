@@ -1,6 +1,6 @@
 //! Events that a watch stream must deliver for each command.
 
-use super::reply::{Answer, Reply};
+use super::reply::{Answer, Reply, executed};
 use super::{LoggedCommand, order_text, series_text};
 use crate::history::{OrderId, PaymentDetails, PaymentName, Request, Text, wire};
 use crate::proto::admin::ledger_event::Event;
@@ -80,6 +80,18 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
         }),
         _ => return None,
     })
+}
+
+/// The events of a command of a recovery: those of its steps.
+pub(crate) fn recovery_events(reply: &Reply) -> Vec<Event> {
+    let Answer::Recovered { steps, .. } = &reply.answer else { return Vec::new() };
+    let is_issued = steps.iter().any(|(_, answer)| matches!(answer, Answer::Recorded { serials: Some(_), .. }));
+    let of_step = |(request, answer): &(Request, Answer)| {
+        // An order that is put back has expired, unless it is issued at once.
+        let expiry = request.placed_order().filter(|_| !is_issued).map(expired);
+        events_of(request, &executed(reply.place, answer.clone())).chain(expiry)
+    };
+    steps.iter().flat_map(of_step).collect()
 }
 
 /// The event of a command that a restore wrote. `None` for any other command, and for a refusal.

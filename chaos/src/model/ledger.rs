@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::log::LoggedCommand;
+use super::recovery::{Recovery, SeriesRecovery};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
     CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason,
@@ -26,6 +27,7 @@ pub struct Series {
     pub opened: Place,
     /// Numbers that are never issued, in ascending order. None is empty.
     pub gaps: Vec<Range<u64>>,
+    pub(crate) recovery: SeriesRecovery,
 }
 
 impl Series {
@@ -79,7 +81,8 @@ pub struct Issued {
     pub first_number: u64,
     pub paid_by: PaymentName,
     pub at_ms: i64,
-    /// The n-th document has the n-th stamp.
+    pub(crate) place: Place,
+    /// The n-th document has the n-th stamp. After a restore, another serial may stand in for it.
     pub documents: Vec<(Digest, Settled)>,
     /// The last stamps, which a reversal or a correction voided.
     pub revoked: u32,
@@ -152,6 +155,7 @@ pub struct Ledger {
     pub now_ms: i64,
     /// Log index of the latest restore, or 0.
     pub restored_at_index: u64,
+    pub(super) recovery: Recovery,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
     /// The lowest id in each block of `orders`.
@@ -193,11 +197,15 @@ impl Ledger {
             LoggedCommand::ExpireOrders { limit } => executed(place, Answer::Expired { orders: self.expire(place, *limit) }),
             LoggedCommand::RecordRestore { .. } => self.record_restore(place),
             LoggedCommand::SkipSerials { series, floor } => self.skip_serials(place, *series, *floor),
+            LoggedCommand::Recovery(command) => self.recover(place, command),
             LoggedCommand::OfOtherLedger => executed(place, Answer::OfOtherLedger),
         }
     }
 
     fn execute(&mut self, place: Place, request: &Request) -> Reply {
+        if let Some(reason) = self.hold_on(request) {
+            return refused(place, reason, vec![]);
+        }
         match request {
             Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
                 let terms = (*first_number, *capacity, *face_value_idr, *payment_window_ms);
@@ -227,6 +235,7 @@ impl Ledger {
             Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
                 self.set_policy(place, *version, *void_refund_percent, *void_window_ms)
             }
+            Request::RedeemReceipt { .. } => unreachable!("the log holds what a receipt states"),
             Request::GetOrder { .. }
             | Request::GetPayment { .. }
             | Request::VerifySerial { .. }
@@ -252,13 +261,26 @@ impl Ledger {
                 refused(place, "SERIES_REUSED", differs)
             };
         }
-        if self.restored_at_index > 0 && floor.is_none() {
+        if self.restored_at_index > 0 && floor.is_none() && !self.recovery.terms.knows_all_series {
             return refused(place, "FLOOR_REQUIRED", vec![]);
         }
-        let (opened, gaps) = (place, Vec::new());
+        if self.needs_new_key() {
+            return refused(place, "NEW_KEY_REQUIRED", vec![]);
+        }
+        let (opened, gaps, recovery) = (place, Vec::new(), SeriesRecovery::default());
         let (issued, voided, reserved) = (0, 0, 0);
-        let mut series =
-            Series { first_number, capacity, face_value_idr, payment_window_ms, issued, voided, reserved, opened, gaps };
+        let mut series = Series {
+            first_number,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+            issued,
+            voided,
+            reserved,
+            opened,
+            gaps,
+            recovery,
+        };
         series.skip_to(floor.unwrap_or(first_number));
         self.series.insert(code, series);
         executed(place, Answer::SeriesOpened)
@@ -274,13 +296,30 @@ impl Ledger {
             let answer = Answer::Placed { amount_idr: there.amount_idr, expires_at_ms: there.expires_at_ms };
             return if differs.is_empty() { replay(there.placed, answer) } else { refused(place, "ORDER_ID_REUSED", differs) };
         }
-        let Some(series) = self.series.get_mut(&code) else { return refused(place, "SERIES_UNKNOWN", vec![]) };
+        let Some(series) = self.series.get(&code) else { return refused(place, "SERIES_UNKNOWN", vec![]) };
         if series.free() < u64::from(quantity) {
             return refused(place, "STOCK_EXHAUSTED", vec![]);
         }
+        if !self.lease_covers(series, series.reserved + u64::from(quantity)) {
+            return refused(place, "LEASE_EXHAUSTED", vec![]);
+        }
+        let window_ms = series.payment_window_ms;
+        executed(place, self.add_order(place, id, account, code, quantity, window_ms))
+    }
+
+    pub(super) fn add_order(
+        &mut self,
+        place: Place,
+        id: OrderId,
+        account: &Text,
+        code: SeriesCode,
+        quantity: u32,
+        window_ms: i64,
+    ) -> Answer {
+        let series = self.series.get_mut(&code).expect("looked up by the caller");
         series.reserved += u64::from(quantity);
         let amount_idr = series.face_value_idr * i64::from(quantity);
-        let expires_at_ms = self.now_ms.saturating_add(series.payment_window_ms);
+        let expires_at_ms = self.now_ms.saturating_add(window_ms);
         let order = Order {
             account: account.clone(),
             series: code,
@@ -300,17 +339,22 @@ impl Ledger {
         self.orders.insert(id, order);
         self.waiting.insert((expires_at_ms, id));
         self.totals.orders_awaiting_payment += 1;
-        executed(place, Answer::Placed { amount_idr, expires_at_ms })
+        Answer::Placed { amount_idr, expires_at_ms }
     }
 
-    pub(super) fn issue(&mut self, place: Place, id: OrderId, paid_by: PaymentName) {
+    /// `lost_first` is the first number that the order had in a lost history.
+    pub(super) fn issue(&mut self, place: Place, id: OrderId, paid_by: PaymentName, lost_first: Option<u64>) {
         let (code, quantity) = self.leave_state(id, OrderState::Issued, place);
         self.totals.orders_issued += 1;
         self.totals.serials_issued += u64::from(quantity);
         let series = self.series.get_mut(&code).expect("an order's series was there when it was placed");
-        let first_number = series.next_number();
-        series.issued += u64::from(quantity);
-        let issued = Issued { first_number, paid_by, at_ms: self.now_ms, documents: Vec::new(), revoked: 0, revoked_at_ms: 0 };
+        let first_number = lost_first.unwrap_or_else(|| series.next_number());
+        match lost_first {
+            Some(first) => self.restore_serials(id, code, first, quantity),
+            None => series.issued += u64::from(quantity),
+        }
+        let issued =
+            Issued { first_number, paid_by, at_ms: self.now_ms, place, documents: Vec::new(), revoked: 0, revoked_at_ms: 0 };
         self.orders.get_mut(&id).expect("looked up by the caller").issued = Some(Box::new(issued));
     }
 

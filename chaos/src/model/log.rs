@@ -5,10 +5,13 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use prost::Message;
+
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use crate::history::{DelimitedReader, PaymentName, Place, Request, SeriesCode, Text, order_id, series_code, wire};
 use crate::proto::admin::logged_command::Command;
-use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRestore};
+use crate::proto::admin::recovery_command::Command as Recovery;
+use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRestore, RecoveryCommand};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
@@ -22,6 +25,8 @@ pub enum LoggedCommand {
     SkipSerials { series: SeriesCode, floor: u64 },
     /// In a live drill: a command for the real ledger or another drill's, whose content is hidden.
     OfOtherLedger,
+    /// A command of a recovery or of serial leases.
+    Recovery(Box<Recovery>),
 }
 
 impl LoggedCommand {
@@ -29,6 +34,11 @@ impl LoggedCommand {
     #[must_use]
     pub const fn is_of_restore(&self) -> bool {
         matches!(self, Self::RecordRestore { .. } | Self::SkipSerials { .. })
+    }
+
+    /// Whether a restore may write it after its gaps. A leader also sets leases later.
+    pub(crate) fn is_of_recovery_start(&self) -> bool {
+        matches!(self, Self::Recovery(command) if matches!(**command, Recovery::Begin(_) | Recovery::SetLeases(_)))
     }
 
     /// The payment that it records.
@@ -48,7 +58,21 @@ pub struct Entry {
 coded_enum! {
     LoggedCommand {
         1 Client(request), 2 ExpireOrders { limit }, 3 RecordRestore { old_cluster_id, restored_at_ms },
-        4 SkipSerials { series, floor }, 5 OfOtherLedger,
+        4 SkipSerials { series, floor }, 5 OfOtherLedger, 6 Recovery(command),
+    }
+}
+
+// The generator derives it only for messages without lists of others.
+impl Eq for Recovery {}
+
+impl Coded for Recovery {
+    fn put(&self, out: &mut Vec<u8>) {
+        RecoveryCommand { command: Some(self.clone()) }.encode_to_vec().put(out);
+    }
+
+    fn get(input: &mut &[u8]) -> Decoded<Self> {
+        let message = RecoveryCommand::decode(Vec::<u8>::get(input)?.as_slice());
+        message.ok().and_then(|message| message.command).ok_or(Malformed("a command of a recovery"))
     }
 }
 
@@ -69,6 +93,9 @@ pub struct Log {
     pub compared: u64,
     /// Indexes at which two exports showed different committed entries.
     pub conflicts: Vec<u64>,
+    /// The indexes of the first `Begin` and the first `Finish` of a recovery.
+    pub(crate) recovery_began: Option<u64>,
+    pub(crate) recovery_finished: Option<u64>,
 }
 
 /// The part of an entry that is kept in memory.
@@ -99,6 +126,7 @@ impl Log {
             let message = message?;
             let index = message.log_index;
             let entry = Entry::parse(message, live_index.is_some())?;
+            log.note_recovery(index, &entry);
             bytes.clear();
             entry.put(&mut bytes);
             let outline = entry.outline(&bytes, at_byte)?;
@@ -115,6 +143,18 @@ impl Log {
         }
         file.flush()?;
         Ok(log.with_entries(entries, live_index.unwrap_or(1)))
+    }
+
+    fn note_recovery(&mut self, index: u64, entry: &Entry) {
+        for command in &entry.commands {
+            let LoggedCommand::Recovery(command) = command else { continue };
+            let first = match **command {
+                Recovery::Begin(_) => &mut self.recovery_began,
+                Recovery::Finish(_) => &mut self.recovery_finished,
+                _ => continue,
+            };
+            *first = Some(first.map_or(index, |first| first.min(index)));
+        }
     }
 
     /// An empty log, for an export that cannot be read.
@@ -260,10 +300,11 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::SkipSerials(skip) => {
             return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
         }
+        Command::Recovery(recovery) => return Some(LoggedCommand::Recovery(Box::new(recovery.command?))),
         Command::OpenSeries(open) => wire::open_series(&open)?,
         // No drill rotates the serial key, stamps without naming an order, or shares the real
         // ledger's log with another drill. A live drill never sees the commands of real customers.
-        Command::RotateSerialKey(_) | Command::StampFromAccount(_) | Command::Drill(_) | Command::Recovery(_) => return None,
+        Command::RotateSerialKey(_) | Command::StampFromAccount(_) | Command::Drill(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

@@ -13,13 +13,16 @@ mod event;
 mod ledger;
 mod log;
 mod payments;
+mod recovery;
 mod reply;
 mod restore;
 mod reversals;
 pub mod serial_code;
 
 pub use crate::history::{order_id, order_text, series_code, series_text};
+pub(crate) use event::recovery_events;
 pub use event::{event_of, events_of, expired, restore_event};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
 pub use log::{Entry, Log, LoggedCommand, Outline};
+pub(crate) use recovery::{Serial, Stamping, receipt_of};
 pub use reply::{Answer, Reply};

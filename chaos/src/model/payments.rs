@@ -61,12 +61,16 @@ impl Ledger {
         named(name).or_else(|| other_spellings(name).iter().find_map(named))
     }
 
-    /// The payment that a report repeats.
-    fn repeated(&self, name: &PaymentName, order: OrderId, details: &PaymentDetails) -> Option<&Payment> {
+    /// The payment that a report repeats, with the name that it is recorded under.
+    pub(super) fn repeated(
+        &self,
+        name: &PaymentName,
+        order: OrderId,
+        details: &PaymentDetails,
+    ) -> Option<(&PaymentName, &Payment)> {
         let exclusive = || self.find_payment(&with_id(name, details.exclusive_id.clone()?));
         let of_order = |id: &PaymentId| self.recorded_as(&with_id(name, id.clone())).filter(|(_, there)| there.order == order);
-        let found = self.find_payment(name).or_else(exclusive).or_else(|| details.other_ids.iter().find_map(of_order));
-        found.map(|(_, payment)| payment)
+        self.find_payment(name).or_else(exclusive).or_else(|| details.other_ids.iter().find_map(of_order))
     }
 
     pub(super) fn record_payment(
@@ -79,7 +83,7 @@ impl Ledger {
     ) -> Reply {
         let none = PaymentDetails::default();
         let details = details.unwrap_or(&none);
-        if let Some(there) = self.repeated(name, id, details) {
+        if let Some((_, there)) = self.repeated(name, id, details) {
             let differs = there.differences(id, amount_idr, details.fee_idr);
             let serials = (there.outcome == PaymentOutcome::Applied).then(|| self.serials(there.order));
             let answer = Answer::Recorded { outcome: there.outcome, serials };
@@ -89,15 +93,31 @@ impl Ledger {
                 refused(place, "PAYMENT_ID_REUSED", differs)
             };
         }
+        if self.awaits_lease(id, amount_idr - details.fee_idr) {
+            return refused(place, "LEASE_EXHAUSTED", vec![]);
+        }
+        executed(place, self.record_new(place, name, id, amount_idr, details, None))
+    }
+
+    /// Records a payment that the ledger lacks. `lost_first` is as for [`Self::issue`].
+    pub(super) fn record_new(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        id: OrderId,
+        amount_idr: i64,
+        details: &PaymentDetails,
+        lost_first: Option<u64>,
+    ) -> Answer {
         let (fee_idr, price_idr) = (details.fee_idr, amount_idr - details.fee_idr);
-        let outcome = self.payment_outcome(id, price_idr);
+        let outcome = self.payment_outcome(id, price_idr, lost_first.is_some());
         self.totals.received_idr += amount_idr;
         let serials = if let Some(reason) = RefundReason::of(outcome) {
             self.totals.payments_refund_due += 1;
             self.owe(place, name, id, amount_idr, reason);
             None
         } else {
-            self.issue(place, id, name.clone());
+            self.issue(place, id, name.clone(), lost_first);
             self.totals.payments_applied += 1;
             self.totals.issued_value_idr += price_idr;
             self.totals.fees_idr += fee_idr;
@@ -111,7 +131,7 @@ impl Ledger {
         let implied = [&name.payment_id].into_iter().chain(further()).filter_map(|id| split(&name.gateway, id));
         let implied = implied.filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix));
         further().cloned().chain(implied.map(|(_, uuid)| uuid.into())).for_each(|id| self.add_alias(name, id));
-        executed(place, Answer::Recorded { outcome, serials })
+        Answer::Recorded { outcome, serials }
     }
 
     /// Does nothing if `id` already names a payment.
@@ -131,10 +151,21 @@ impl Ledger {
         }
     }
 
-    fn payment_outcome(&self, id: OrderId, price_idr: i64) -> PaymentOutcome {
+    /// Whether a payment of this price would issue stamps above the ceiling of their series.
+    pub(super) fn awaits_lease(&self, id: OrderId, price_idr: i64) -> bool {
+        self.has_leases() && self.payment_outcome(id, price_idr, false) == PaymentOutcome::Applied && {
+            let order = &self.orders[&id];
+            let series = &self.series[&order.series];
+            let others = if order.state == OrderState::AwaitingPayment { 0 } else { series.reserved };
+            !self.lease_covers(series, others + u64::from(order.quantity))
+        }
+    }
+
+    /// An order that `has_serials` from a lost history needs no stock.
+    pub(super) fn payment_outcome(&self, id: OrderId, price_idr: i64, has_serials: bool) -> PaymentOutcome {
         let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
         let too_few = |stock: fn(&Series) -> u64| {
-            self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
+            !has_serials && self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
         };
         match order.state {
             OrderState::Cancelled => PaymentOutcome::OrderCancelled,

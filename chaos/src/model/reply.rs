@@ -1,7 +1,7 @@
 //! Expected result of a command.
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, SeriesCode, Text};
+use crate::history::{CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
@@ -47,6 +47,12 @@ pub enum Answer {
         first_number: u64,
         end_number: u64,
     },
+    /// Of a command of a recovery: the ordinary steps that it took, in their order.
+    Recovered {
+        steps: Vec<(Request, Answer)>,
+        /// It put a stamping back whose order had no stamp left for it.
+        is_surplus: bool,
+    },
     /// `differs`: the fields that may be named.
     Refused {
         reason: Text,
@@ -63,7 +69,7 @@ coded_enum! {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled,
         5 Voided { refund_idr }, 6 Stamped { series, number }, 7 RefundSettled, 8 PolicySet, 9 Expired { orders },
         10 Refused { reason, differs }, 11 RestoreRecorded, 12 SerialsSkipped { first_number, end_number },
-        13 Reversed(reversed), 14 Corrected(correction), 15 OfOtherLedger,
+        13 Reversed(reversed), 14 Corrected(correction), 15 OfOtherLedger, 16 Recovered { steps, is_surplus },
     }
 }
 

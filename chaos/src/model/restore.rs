@@ -11,7 +11,7 @@ impl Series {
     #[must_use]
     pub fn next_number(&self) -> u64 {
         let skipped: u64 = self.gaps.iter().map(|gap| gap.end - gap.start).sum();
-        self.first_number + self.given_out() + skipped
+        self.first_number + self.given_out() + skipped + self.recovery.replacements - self.recovery.restored
     }
 
     #[must_use]
@@ -19,7 +19,7 @@ impl Series {
         self.gaps.iter().any(|gap| gap.contains(&number))
     }
 
-    /// Whether an order holds this number.
+    /// Whether this number was issued outside the gaps.
     #[must_use]
     pub fn has_issued(&self, number: u64) -> bool {
         (self.first_number..self.next_number()).contains(&number) && !self.is_in_gap(number)
@@ -30,8 +30,15 @@ impl Series {
         self.end_number().saturating_sub(self.next_number())
     }
 
-    fn end_number(&self) -> u64 {
+    pub(super) fn end_number(&self) -> u64 {
         self.first_number.saturating_add(self.capacity)
+    }
+
+    /// Seals the series if it would still issue a number that a lost history has issued.
+    pub(super) fn seal_if_reached(&mut self, number: u64) {
+        if number >= self.next_number() {
+            self.skip_to(self.end_number());
+        }
     }
 
     /// Returns the new gap, which is empty unless `floor` is above the next number.

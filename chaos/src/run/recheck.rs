@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::checks::evidence::{Citations, Evidence, Parts, Scratch, join};
+use crate::checks::ledger::recovery;
 use crate::checks::ledger::restore::{self, OldCluster};
 use crate::checks::liveness::alerts::AlertHistory;
 use crate::checks::liveness::fault_times::fault_times;
@@ -84,6 +85,7 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
+    findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
     let alerts = AlertHistory::read(folder)?;
     findings.extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
     let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);

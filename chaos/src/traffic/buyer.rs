@@ -13,6 +13,7 @@ use crate::history::{
     Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request, SerialsSeen, WriteAnswer,
     Written,
 };
+use crate::limits;
 
 /// # Errors
 /// The history can no longer be written.
@@ -117,6 +118,9 @@ impl BuyerSession<'_> {
                 for (nth, document) in documents.iter().chain(twice).enumerate() {
                     let purpose = if nth < documents.len() { Purpose::Traffic } else { Purpose::Duplicate };
                     let document = *document;
+                    if self.market.records.is_some() {
+                        tokio::time::sleep(limits::STAMPING_PAUSE_MAX * document[0].into() / u8::MAX.into()).await;
+                    }
                     self.write(purpose, Request::StampDocument { order, document }, None).await?;
                 }
                 self.read_order().await?;

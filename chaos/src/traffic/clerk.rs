@@ -4,6 +4,9 @@
 //! payment in the books is never paid out again: if the ledger still shows it as due, the
 //! settlement is repeated with the same reference. The seed and the payment id decide which refunds
 //! the clerk handles, so that some stay due.
+//!
+//! In a scenario with a disaster, the ledger is the clerk's only memory: once a settlement has its
+//! response, the clerk pays that refund again if a list offers it.
 
 use std::sync::Arc;
 
@@ -19,8 +22,9 @@ use crate::history::{
 use crate::limits;
 use crate::scenario::Share;
 use crate::traffic::Workload;
+use crate::traffic::restore::ClientRecords;
 use crate::traffic::retry::RetryableCall;
-use crate::util::hash::Set;
+use crate::util::hash::Map;
 
 /// One refund in this many is first settled with a wrong amount. After the correct settlement it is
 /// repeated, once identically and once with another reference.
@@ -32,8 +36,8 @@ pub struct Clerk {
     share: Share,
     /// The refunds that are first settled by mistake.
     wrong_share: Share,
-    /// Payments that were refunded.
-    books: Mutex<Set<PaymentName>>,
+    /// The amount and the reference with which payments were refunded.
+    books: Mutex<Map<PaymentName, (i64, Text)>>,
 }
 
 impl Clerk {
@@ -73,7 +77,10 @@ impl Clerk {
                 return Ok(());
             };
             after = refunds.last().map(|refund| refund.due);
+            // No operator lets a payout run go on with a list from a cluster that is gone.
+            let listed_before_disaster = self.is_before_disaster();
             futures_util::stream::iter(refunds)
+                .take_while(|_| std::future::ready(self.is_before_disaster() == listed_before_disaster))
                 .map(|refund| self.settle_refund(refund))
                 .buffer_unordered(limits::SETTLEMENTS_IN_FLIGHT_MAX)
                 .fold(Ok(()), |all, one| async move { all.and(one) })
@@ -86,13 +93,18 @@ impl Clerk {
         Ok(())
     }
 
+    fn is_before_disaster(&self) -> bool {
+        self.market.records.as_ref().is_none_or(ClientRecords::is_before_disaster)
+    }
+
     async fn settle_refund(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
         let [drawn, drawn_again] = self.draw(&refund.payment);
         if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(&refund.payment) {
             return Ok(());
         }
-        let reference = reference_of(&refund);
-        let first = self.books.lock().insert(refund.payment.clone());
+        let paid = self.books.lock().get(&refund.payment).cloned();
+        let first = paid.is_none();
+        let (amount_idr, mut reference) = paid.unwrap_or_else(|| (refund.amount_idr, reference_of(&refund)));
         let settle = |amount_idr, reference: &Text| Request::SettleRefund {
             payment: refund.payment.clone(),
             amount_idr,
@@ -108,10 +120,17 @@ impl Clerk {
             {
                 self.market.correct(&refund.payment, entry).await?;
             }
+            if let Some(records) = &self.market.records {
+                reference = records.note_payout(&refund.payment, amount_idr, reference);
+            }
+            self.books.lock().insert(refund.payment.clone(), (amount_idr, reference.clone()));
             pay_out(&self.market, &refund, &reference)?;
         }
         let purpose = if first { Purpose::Traffic } else { Purpose::Retry };
-        self.send(purpose, settle(refund.amount_idr, &reference)).await?;
+        let outcome = self.send(purpose, settle(amount_idr, &reference)).await?;
+        if self.market.records.is_some() && outcome.is_some() {
+            self.books.lock().remove(&refund.payment);
+        }
         if first && is_on_purpose {
             self.send(Purpose::Duplicate, settle(refund.amount_idr, &reference)).await?;
             self.send(Purpose::Conflict, settle(refund.amount_idr, &format!("{reference}-b").into())).await?;

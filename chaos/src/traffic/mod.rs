@@ -58,9 +58,12 @@ pub struct Workload {
 impl Workload {
     #[must_use]
     pub fn new(client: Client, scenario: &Scenario, gauges: Arc<Gauges>, codes: SerialCodes) -> Arc<Self> {
+        if scenario.disaster.is_some() {
+            client.receipts.start_keeping();
+        }
         Arc::new(Self {
             client,
-            provider: Provider::of(&scenario.traffic),
+            provider: Provider::of(scenario),
             codes,
             gauges,
             clients: scenario.clients,

@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::client::{Call, CallResult, ExtraRecord};
 use crate::history::{HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request};
-use crate::scenario::Traffic;
+use crate::scenario::Scenario;
 use crate::traffic::Workload;
 use crate::traffic::charge::{Charge, Loss};
 use crate::traffic::retry::{Backoff, PendingRequest, retry_purpose};
@@ -67,8 +67,8 @@ impl Default for Provider {
 }
 
 impl Provider {
-    pub(super) fn of(traffic: &Traffic) -> Self {
-        Self { statement: Statement::new(traffic.loses_notices()), ..Self::default() }
+    pub(super) fn of(scenario: &Scenario) -> Self {
+        Self { statement: Statement::new(scenario.traffic.loses_notices() || scenario.disaster.is_some()), ..Self::default() }
     }
 
     pub(super) fn keep_from_clerk(&self, payment: &PaymentName) {

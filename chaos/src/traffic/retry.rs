@@ -152,8 +152,9 @@ impl<'a> PendingRequest<'a> {
         self.in_flight = true;
         let answer = self.market.client.send(call, beside).await;
         self.in_flight = false;
-        if let (Some(records), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &answer) {
-            records.note_response(outcome);
+        if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &self.request, &answer)
+        {
+            records.note_response(request, outcome, self.market.client.receipts.of(outcome));
         }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);

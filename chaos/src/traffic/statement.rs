@@ -61,10 +61,20 @@ impl Statement {
 
     /// Writes one row for each charge. Like Midtrans, it shows a reversal as the charge's status.
     /// `epoch_ms` is the Unix time of the run's start.
-    pub(crate) fn write(&self, mut out: impl Write, epoch_ms: u64) -> io::Result<()> {
+    pub(crate) fn write(&self, out: impl Write, epoch_ms: u64) -> io::Result<()> {
+        self.write_some(out, epoch_ms, |_| true)
+    }
+
+    pub(super) fn write_some(
+        &self,
+        mut out: impl Write,
+        epoch_ms: u64,
+        is_listed: impl Fn(&PaymentId) -> bool,
+    ) -> io::Result<()> {
         let start = UNIX_EPOCH + Duration::from_millis(epoch_ms) + WIB_OFFSET;
         writeln!(out, "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction ID")?;
-        for (id, Row { charged_ns, amount_idr, returned_idr, kind }) in self.rows.lock().iter() {
+        for (id, Row { charged_ns, amount_idr, returned_idr, kind }) in self.rows.lock().iter().filter(|(id, _)| is_listed(id))
+        {
             let time = humantime::format_rfc3339_seconds(start + Duration::from_nanos(*charged_ns))
                 .to_string()
                 .replace('T', " ")

@@ -1,7 +1,8 @@
 //! The clerk's deliberate wrong entries in one shard.
 //!
 //! A correction frees a payment's id, so the wrong entry and the true one share an id but are two
-//! records. Checks that expect one record for each id use this index to tell them apart.
+//! records. Checks that expect one record for each id use this index to tell them apart. The
+//! same holds for a payment that a recovery corrects and records again.
 
 use super::NaturalId;
 use crate::checks::evidence::{Op, Shard};
@@ -15,6 +16,8 @@ pub struct Mistakes<'a> {
     entries: Set<Place>,
     /// The position of each correction, and of the entry that it undid.
     corrections: Vec<(Place, Place)>,
+    /// The entries that a recovery corrected.
+    recorded_again: Set<Place>,
 }
 
 fn acknowledged_at(op: &Op) -> Option<Place> {
@@ -26,6 +29,12 @@ impl<'a> Mistakes<'a> {
     pub fn of(shard: &'a Shard) -> Self {
         let requests = shard.ops.iter().filter(|op| op.invoke.purpose == Purpose::Mistake).map(|op| &op.invoke.request);
         let mut mistakes = Self { requests: requests.collect(), ..Self::default() };
+        for step in &shard.steps {
+            if let Request::CorrectEntry { entry, .. } = step.request {
+                mistakes.entries.insert(entry);
+                mistakes.recorded_again.insert(entry);
+            }
+        }
         if mistakes.requests.is_empty() {
             return mistakes;
         }
@@ -67,6 +76,8 @@ impl<'a> Mistakes<'a> {
     /// Whether the run ended before the clerk corrected a wrong entry at `place`.
     #[must_use]
     pub fn is_left_uncorrected(&self, place: Place) -> bool {
-        self.is_entry(place) && self.corrections.iter().all(|(_, entry)| *entry != place)
+        self.is_entry(place)
+            && !self.recorded_again.contains(&place)
+            && self.corrections.iter().all(|(_, entry)| *entry != place)
     }
 }

@@ -27,7 +27,7 @@ pub enum NaturalId<'a> {
 }
 
 impl<'a> NaturalId<'a> {
-    /// Returns `None` for a read.
+    /// Returns `None` for a read, and for a receipt, which repeats another write.
     #[must_use]
     pub fn of(request: &'a Request) -> Option<Self> {
         match request {
@@ -42,7 +42,8 @@ impl<'a> NaturalId<'a> {
             Request::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
             Request::SettleRefund { payment, .. } => Some(Self::Settlement(payment)),
             Request::SetPolicy { version, .. } => Some(Self::Policy(*version)),
-            Request::GetOrder { .. }
+            Request::RedeemReceipt { .. }
+            | Request::GetOrder { .. }
             | Request::GetPayment { .. }
             | Request::VerifySerial { .. }
             | Request::GetPolicy

@@ -69,6 +69,7 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                     (
                         Request::VerifySerial { code, .. },
                         ReadAnswer::SerialIssued { order, .. }
+                        | ReadAnswer::SerialUnconfirmed { order, .. }
                         | ReadAnswer::SerialStamped { order, .. }
                         | ReadAnswer::SerialVoided { order, .. },
                     ) => {

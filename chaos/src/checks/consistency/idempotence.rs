@@ -1,8 +1,10 @@
 //! V8 and V17: a request or payment notification takes effect once, however often it is sent.
 
+use smallvec::SmallVec;
+
 use crate::checks::evidence::{CallSummary, Op};
 use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{Outcome, Purpose, WriteAnswer, Written};
+use crate::history::{Outcome, Place, Purpose, WriteAnswer, Written};
 use crate::model::describe;
 
 use crate::checks::case::NaturalId;
@@ -32,10 +34,26 @@ fn same_response(one: &Written, two: &Written) -> bool {
     one.receipt.place == two.receipt.place && one.answer == answer
 }
 
+/// The calls about each record. If a recovery has recorded a payment again, the responses that name
+/// an earlier entry of it are about another record.
+fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, SmallVec<[&'a Op; 2]>)> {
+    let undone = |op: &Op| match &op.known()?.outcome {
+        Outcome::Written(written) => Some(written.receipt.place).filter(|place| case.lot.is_recorded_again(*place)),
+        _ => None,
+    };
+    case.groups.iter().flat_map(move |(id, group)| {
+        let mut entries: SmallVec<[Option<Place>; 2]> = group.iter().map(|op| undone(op)).collect();
+        entries.sort_unstable();
+        entries.dedup();
+        entries.into_iter().map(move |entry| (id, group.iter().copied().filter(|op| undone(op) == entry).collect()))
+    })
+}
+
 #[must_use]
 pub fn same_id_same_response(case: &Case) -> Finding {
     let mut finding = same_id_finding();
-    for group in case.groups.values() {
+    for (_, group) in records(case) {
+        let group = group.as_slice();
         let mut answered = writes(group);
         let Some((first_op, first)) = answered.next() else { continue };
         for (op, written) in answered {
@@ -113,7 +131,8 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 #[must_use]
 pub fn one_effect_per_notification(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Notifications);
-    for (_, group) in case.groups.iter().filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..))) {
+    for (_, group) in records(case).filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..))) {
+        let group = group.as_slice();
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
             finding.checked += 1;
             if op.answers.iter().any(|answer| matches!(answer.outcome, Outcome::Written(_))) {
@@ -143,7 +162,7 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                 continue;
             }
             finding.checked += 1;
-            if case.lot.at(place).is_none_or(|there| there.request != op.invoke.request) {
+            if case.lot.execution(place, &op.invoke.request).is_none_or(|there| there.request != op.invoke.request) {
                 finding.violated(&[op.id()], Some(place.log_index), || {
                     format!("a notification was reported as recorded at {place}, but the committed log does not have it there")
                 });

@@ -11,11 +11,11 @@
 //! the log or never happened, and the log says which, so no search is needed. A mistake in this
 //! reasoning would show in [`super::linearizability_search`], which does not use log positions.
 
-use super::linearizability_search;
+use super::{linearizability_search, receipts};
 use crate::checks::evidence::{Command, Op};
 use crate::checks::replay::differences::answer_difference;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{Outcome, Place, ReadAnswer, Written};
+use crate::history::{Outcome, Place, ReadAnswer, Request, Written};
 use crate::model::describe;
 use crate::util::hash::Map;
 
@@ -31,8 +31,8 @@ pub fn linearizable(case: &Case) -> Finding {
     check_positions(case, &mut finding);
     reads_report_their_index(case, &mut finding);
     replays_are_in_the_log(case, &mut finding);
-    let restored_ns = case.evidence.loss.as_ref().map(|loss| loss.restore.restored_ns);
-    linearizability_search::search_across_restore(&case.lot.ops, restored_ns, &mut finding);
+    receipts::responses_match_the_log(case, &mut finding);
+    linearizability_search::search_across_restore(case, &mut finding);
     finding
 }
 
@@ -63,19 +63,24 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
     }
 }
 
+/// The log has other commands for a receipt, which [`receipts`] checks.
+const fn is_logged_as_sent(op: &&Op) -> bool {
+    !matches!(op.invoke.request, Request::RedeemReceipt { .. })
+}
+
 /// Each position belongs to one call, and holds that call's request and result.
 fn check_positions(case: &Case, finding: &mut Finding) {
     let log = &case.evidence.log;
     let mut firsts: Vec<(Place, u64)> = Vec::new();
     let mut beyond = 0;
-    for op in &case.lot.ops {
+    for op in case.lot.ops.iter().filter(is_logged_as_sent) {
         for answer in &op.answers {
             let Some((place, first)) = place_of(&answer.outcome) else { continue };
             finding.checked += 1;
             if first {
                 firsts.push((place, op.id()));
             }
-            match case.lot.at(place) {
+            match case.lot.at(place).or_else(|| case.lot.execution(place, &op.invoke.request).filter(|_| !first)) {
                 None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!(
                         "the response to \"{}\" names position {place}, which holds another command",
@@ -146,7 +151,7 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
     let is_new_call = |op: &&Op| loss.is_none_or(|loss| op.known().is_some_and(|answer| !loss.is_old(answer.at_ns)));
     let is_new_command = |command: &&Command| loss.is_none_or(|loss| command.place.log_index > loss.kept_through());
     let mut replays: Map<Place, Vec<u64>> = Map::default();
-    for op in case.lot.ops.iter().filter(is_new_call) {
+    for op in case.lot.ops.iter().filter(is_logged_as_sent).filter(is_new_call) {
         if let Some(Outcome::Written(Written { receipt, .. })) = op.known().map(|answer| &answer.outcome)
             && receipt.replayed
         {

@@ -7,13 +7,15 @@
 //! at any time. The search covers every order with an unknown call, and one in a hundred of the
 //! rest.
 
+mod recovery;
+
 use crate::util::hash::{Map, Set};
 
-use crate::checks::Finding;
 use crate::checks::case::revocations;
 use crate::checks::evidence::Op;
+use crate::checks::{Case, Finding};
 use crate::history::{
-    Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Purpose, ReadAnswer, Request, WriteAnswer,
+    Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose, ReadAnswer, Request, WriteAnswer,
 };
 use crate::model::order_text;
 
@@ -51,22 +53,36 @@ struct Call<'a> {
     reported: Option<PaymentOutcome>,
     /// A restored cluster responded, so a gap may have taken the stamps that an order reserved.
     is_after_restore: bool,
+    /// It took effect after a recovery began, so a stamp may be outside the order's serials.
+    is_after_recovery: bool,
+}
+
+/// What the search must know of a run with a restore.
+#[derive(Default)]
+struct Restore {
+    restored_ns: Option<u64>,
+    recovery_began: Option<u64>,
+    /// The entries of payments that were recorded again.
+    undone: Set<Place>,
 }
 
 /// Searches for a linearization of each selected order. `ops` must include all calls about an
 /// order.
 pub fn search_orders(ops: &[Op], finding: &mut Finding) {
-    search_across_restore(ops, None, finding);
+    search(ops, &Restore::default(), finding);
 }
 
-/// As [`search_orders`], for a run that may have had a restore at `restored_ns`.
-pub(super) fn search_across_restore(ops: &[Op], restored_ns: Option<u64>, finding: &mut Finding) {
+/// As [`search_orders`], for a run that may have had a restore.
+pub(super) fn search_across_restore(case: &Case, finding: &mut Finding) {
+    let restored_ns = case.evidence.loss.as_ref().map(|loss| loss.restore.restored_ns);
+    let restore = Restore { restored_ns, recovery_began: case.evidence.log.recovery_began, undone: recovery::undone(case.lot) };
+    search(&recovery::with_hidden_calls(case.lot, restored_ns.unwrap_or(0)), &restore, finding);
+}
+
+fn search(ops: &[Op], restore: &Restore, finding: &mut Finding) {
     let mut left_out = 0;
     for (order, ops) in select_orders(ops) {
-        let mut calls = calls(&ops);
-        for call in &mut calls {
-            call.is_after_restore = restored_ns.is_some_and(|restored_ns| call.returned_ns >= restored_ns);
-        }
+        let calls = calls(&ops, restore);
         let is_explained = if calls.len() > CALLS_MAX { None } else { explain(&calls) };
         let Some(is_explained) = is_explained else {
             left_out += 1;
@@ -74,7 +90,7 @@ pub(super) fn search_across_restore(ops: &[Op], restored_ns: Option<u64>, findin
         };
         finding.checked += 1;
         if !is_explained {
-            let ids: Vec<u64> = ops.iter().map(|op| op.id()).collect();
+            let ids: Vec<u64> = ops.iter().map(|op| op.id()).filter(|op| *op != recovery::HIDDEN).collect();
             finding.violated(&ids, None, || {
                 format!("no sequence of the calls about order {} explains their responses", order_text(order))
             });
@@ -110,10 +126,10 @@ fn order_of(request: &Request) -> Option<OrderId> {
     }
 }
 
-fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
+fn calls<'a>(ops: &[&'a Op], restore: &Restore) -> Vec<Call<'a>> {
     let mut bodies: Vec<&Request> = Vec::new();
     // A wrong entry is another payment than the true one with its id.
-    let mut payments: Vec<(&PaymentName, bool)> = Vec::new();
+    let mut payments: Vec<(&PaymentName, bool, Option<Place>)> = Vec::new();
     let mut calls = Vec::new();
     for op in ops {
         let answer = op.known();
@@ -131,15 +147,29 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
         if says_nothing {
             continue;
         }
+        let written = if let Some(Outcome::Written(written)) = outcome { Some(written) } else { None };
+        let place = written.map(|written| written.receipt.place);
         let number = match &op.invoke.request {
-            Request::RecordPayment { payment, .. } => {
-                number_of(&mut payments, (payment, op.invoke.purpose == Purpose::Mistake))
-            }
+            Request::RecordPayment { payment, .. } => number_of(
+                &mut payments,
+                (payment, op.invoke.purpose == Purpose::Mistake, place.filter(|it| restore.undone.contains(it))),
+            ),
             request => number_of(&mut bodies, request),
         };
         let returned_ns = answer.map_or(u64::MAX, |answer| answer.at_ns);
-        let reported = if let Some(Outcome::Written(written)) = outcome { written.answer.payment_outcome() } else { None };
-        calls.push(Call { op, invoked_ns: op.invoke.at_ns, returned_ns, outcome, number, reported, is_after_restore: false });
+        let reported = written.and_then(|written| written.answer.payment_outcome());
+        let is_after_restore = restore.restored_ns.is_some_and(|restored_ns| returned_ns >= restored_ns);
+        let is_after_recovery = restore.recovery_began.zip(place).is_some_and(|(began, place)| place.log_index > began);
+        calls.push(Call {
+            op,
+            invoked_ns: op.invoke.at_ns,
+            returned_ns,
+            outcome,
+            number,
+            reported,
+            is_after_restore,
+            is_after_recovery,
+        });
     }
     let outcomes: Map<usize, PaymentOutcome> = calls.iter().filter_map(|call| Some((call.number, call.reported?))).collect();
     for call in calls.iter_mut().filter(|call| call.outcome.is_none()) {
@@ -308,7 +338,7 @@ fn stamp(mut state: State, call: &Call) -> Option<State> {
         state.documents.push(call.number);
         state.documents.len() - 1
     });
-    if let Some(Outcome::Written(written)) = call.outcome {
+    if let Some(Outcome::Written(written)) = call.outcome.filter(|_| !call.is_after_recovery) {
         let WriteAnswer::Stamped { number, .. } = written.answer else { return None };
         let first_number = number.checked_sub(at as u64)?;
         if state.first_number.is_some_and(|first| first != first_number) {

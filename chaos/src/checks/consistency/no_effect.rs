@@ -26,6 +26,7 @@ pub fn refused_had_no_effect(case: &Case) -> Finding {
         finding.mark_inconclusive(hole.clone());
     }
     commands_have_a_cause(case, &mut finding);
+    super::receipts::restored_writes_have_a_receipt(case, &mut finding);
     refusals_come_from_the_ledger(case, &mut finding);
     finding.checked += case.lot.ops.iter().filter(|op| denied(op).is_some()).count() as u64;
     finding.inconclusive_if_empty("the log holds no effect and no call was refused")
@@ -70,7 +71,7 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
 }
 
 /// A call cannot have caused an entry that was known to be committed before the call was sent.
-fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgress) -> bool {
+pub(super) fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgress) -> bool {
     place.log_index > reach.before(op.invoke.at_ns)
 }
 
@@ -133,25 +134,28 @@ fn is_new_work(invoke: &Invoke) -> bool {
 }
 
 /// The refusal reasons that the proto files list. A read is never refused, because "not found" is a
-/// valid response. A list, however, may expire between two pages.
+/// valid response. A list, however, may expire between two pages. No drill calls a rehearsal.
 fn refusals(request: &Request) -> &'static [&'static str] {
     match request {
-        Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED"],
-        Request::OpenSeriesWithFloor { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY"],
+        Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"],
+        Request::OpenSeriesWithFloor { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "NEW_KEY_REQUIRED"],
         Request::PlaceOrder { .. } => &["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"],
         Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED"],
         Request::CancelOrder { .. } => &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"],
         Request::VoidOrder { .. } => {
-            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED", "VOID_WINDOW_CLOSED"]
+            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED", "RECOVERY_OPEN", "VOID_WINDOW_CLOSED"]
         }
         Request::VoidForSellerFault { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED"],
         Request::ReversePayment { .. } => &["REVERSAL_REUSED", "PAYMENT_UNKNOWN", "REVERSAL_TOO_LARGE", "REVERSALS_FULL"],
         Request::CorrectEntry { .. } => {
             &["CORRECTION_REUSED", "PAYMENT_UNKNOWN", "ENTRY_UNKNOWN", "PAYMENT_REVERSED", "REFUND_SETTLED"]
         }
-        Request::StampDocument { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED"],
-        Request::SettleRefund { .. } => &["REFUND_REUSED", "REFUND_UNKNOWN", "REFUND_AMOUNT_WRONG"],
+        Request::StampDocument { .. } => {
+            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED", "NO_REPLACEMENT"]
+        }
+        Request::SettleRefund { .. } => &["RECOVERY_OPEN", "REFUND_REUSED", "REFUND_UNKNOWN", "REFUND_AMOUNT_WRONG"],
         Request::SetPolicy { .. } => &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"],
+        Request::RedeemReceipt { .. } => &["SERIES_UNKNOWN", "ORDER_UNKNOWN", "RECEIPT_CONFLICT"],
         Request::ListOrders(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
         Request::ListPayments(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
         Request::GetOrder { .. }

@@ -59,7 +59,9 @@ fn may_become(from: OrderState, to: OrderState) -> bool {
 
 fn observations(case: &Case) -> Vec<Observed> {
     let kept_through = case.evidence.loss.as_ref().map(Loss::kept_through);
-    let mut observations = Observations { seen: Vec::new(), kept_through };
+    let placed_again = case.lot.steps.iter().filter_map(|step| step.request.placed_order()).collect();
+    let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
+    let mut observations = Observations { seen: Vec::new(), kept_through, placed_again, with_surplus };
     case.lot.ops.iter().for_each(|op| observations.see_call(op, &case.revocable));
     for Listed { op, index, shown } in &case.lot.listed {
         match shown {
@@ -80,6 +82,10 @@ struct Observations {
     seen: Vec<Observed>,
     /// The last log index before a restore, if there was one.
     kept_through: Option<u64>,
+    /// Orders that a receipt has placed. They never awaited payment.
+    placed_again: Set<OrderId>,
+    /// Orders with a document that a receipt put back without a stamp, whatever their state.
+    with_surplus: Set<OrderId>,
 }
 
 impl Observations {
@@ -91,6 +97,14 @@ impl Observations {
     /// implies that it has expired.
     fn is_ambiguous(&self, outcome: Option<PaymentOutcome>, place: Place) -> bool {
         outcome == Some(PaymentOutcome::NoStock) && self.kept_through.is_some_and(|index| place.log_index > index)
+    }
+
+    fn implies_state(&self, request: &Request) -> bool {
+        match request {
+            Request::PlaceOrder { order, .. } => !self.placed_again.contains(order),
+            Request::StampDocument { order, .. } => !self.with_surplus.contains(order),
+            _ => true,
+        }
     }
 
     /// Skips a read without an index, which V11 reports.
@@ -107,7 +121,7 @@ impl Observations {
                 Outcome::Written(Written { receipt, answer })
                     if !self.is_ambiguous(answer.payment_outcome(), receipt.place) =>
                 {
-                    if let Some((order, state)) = state_after_write(request, answer) {
+                    if let Some((order, state)) = state_after_write(request, answer).filter(|_| self.implies_state(request)) {
                         self.see(order, receipt.place, state, id);
                     }
                 }
@@ -119,7 +133,10 @@ impl Observations {
                 Outcome::Read(Read { read_index, answer, .. }) => match answer {
                     ReadAnswer::Order(seen) => self.see_after(seen.order, *read_index, seen.state, id),
                     ReadAnswer::Payment(seen) => self.see_payment(seen, id),
-                    ReadAnswer::SerialIssued { order, .. } | ReadAnswer::SerialStamped { order, .. } => {
+                    ReadAnswer::SerialStamped { order, .. } if self.with_surplus.contains(order) => {}
+                    ReadAnswer::SerialIssued { order, .. }
+                    | ReadAnswer::SerialUnconfirmed { order, .. }
+                    | ReadAnswer::SerialStamped { order, .. } => {
                         self.see_after(*order, *read_index, OrderState::Issued, id);
                     }
                     ReadAnswer::SerialVoided { order, .. } if !revocable.contains(order) => {
@@ -192,7 +209,9 @@ fn state_implied_by_refusal(request: &Request, reason: &str) -> Option<(OrderId,
         return None;
     };
     let state = match reason {
-        "ORDER_ISSUED" | "ORDER_STAMPED" | "ORDER_EXHAUSTED" | "VOID_WINDOW_CLOSED" => OrderState::Issued,
+        "ORDER_ISSUED" | "ORDER_STAMPED" | "ORDER_EXHAUSTED" | "VOID_WINDOW_CLOSED" | "RECOVERY_OPEN" | "NO_REPLACEMENT" => {
+            OrderState::Issued
+        }
         "ORDER_EXPIRED" => OrderState::Expired,
         "ORDER_VOIDED" => OrderState::Voided,
         _ => return None,

@@ -26,6 +26,7 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
         | Request::VoidOrder { order }
         | Request::VoidForSellerFault { order }
         | Request::StampDocument { order, .. }
+        | Request::RedeemReceipt { order, .. }
         | Request::GetOrder { order, .. } => Some(Subject::Order(*order)),
         Request::RecordPayment { payment, .. }
         | Request::SettleRefund { payment, .. }
@@ -63,7 +64,10 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         // or a linearizable read. A read cannot resolve a stamp, because an order does not show
         // which documents its stamps are on, nor a correction, which no read shows.
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
-        let needs_retry = matches!(op.invoke.request, Request::StampDocument { .. } | Request::CorrectEntry { .. });
+        let needs_retry = matches!(
+            op.invoke.request,
+            Request::StampDocument { .. } | Request::RedeemReceipt { .. } | Request::CorrectEntry { .. }
+        );
         let tells = |other: &Op| {
             let asked = &other.invoke.request;
             if asked.is_write() { *asked == op.invoke.request } else { asked.is_linearizable() && !needs_retry }

@@ -134,6 +134,9 @@ impl<'a> Calls<'a> {
         {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
         }
+        if let (Some(loss), Request::RedeemReceipt { .. }) = (&mut self.evidence.loss, &invoke.request) {
+            loss.note_receipt();
+        }
         match invoke.request {
             Request::PlaceOrder { .. } => self.evidence.placings += 1,
             Request::RecordPayment { .. } => self.evidence.payments += 1,
@@ -217,6 +220,7 @@ impl<'a> Calls<'a> {
         let Outcome::Read(read) = &op.known()?.outcome else { return None };
         match read.answer {
             ReadAnswer::SerialIssued { order, .. }
+            | ReadAnswer::SerialUnconfirmed { order, .. }
             | ReadAnswer::SerialStamped { order, .. }
             | ReadAnswer::SerialVoided { order, .. } => Some(self.keys.of_order(order)),
             _ => None,

@@ -29,7 +29,7 @@ pub struct LostSerials {
     pub is_issue: bool,
 }
 
-/// The new cluster's response to a `VerifySerial`.
+/// The new cluster's response to a `VerifySerial`, before any receipt could put a sale back.
 #[derive(Debug, Clone)]
 pub struct Verification {
     pub op: u64,
@@ -44,6 +44,7 @@ pub struct Loss {
     pub verifications: Vec<Verification>,
     /// Issues that the new cluster acknowledged.
     pub new_issues: u64,
+    has_receipts: bool,
     /// The term of the entry at `kept_through`.
     kept_term: u64,
     /// The kind of each lost response, by op.
@@ -55,7 +56,11 @@ pub struct Loss {
 impl Loss {
     pub(super) fn new(restore: RestoreFacts) -> Self {
         let (serials, verifications, responses, refunds) = Default::default();
-        Self { restore, serials, verifications, new_issues: 0, kept_term: 0, responses, refunds }
+        Self { restore, serials, verifications, new_issues: 0, has_receipts: false, kept_term: 0, responses, refunds }
+    }
+
+    pub(super) const fn note_receipt(&mut self) {
+        self.has_receipts = true;
     }
 
     pub(super) fn find_kept_term(&mut self, log: &Log) {
@@ -121,7 +126,7 @@ impl Loss {
 
     fn note_new(&mut self, invoke: &Invoke, outcome: &Outcome) {
         match (&invoke.request, outcome) {
-            (Request::VerifySerial { code, .. }, Outcome::Read(read)) => {
+            (Request::VerifySerial { code, .. }, Outcome::Read(read)) if !self.has_receipts => {
                 let is_in_gap = read.answer == ReadAnswer::SerialInGap;
                 self.verifications.push(Verification { op: invoke.op.0, code: code.clone(), is_in_gap });
             }

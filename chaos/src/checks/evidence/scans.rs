@@ -15,7 +15,7 @@ use crate::history::{
     RunFolder, StampingSeen, wire,
 };
 use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
+use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series, Stamping};
 use crate::util::hash::Map;
 
 /// One replica's scan, without the records that belong to orders. Those are in the shards.
@@ -130,6 +130,8 @@ fn gap(node: u16, cause: &io::Error) -> String {
 pub struct Common {
     pub series: Vec<Series>,
     pub policies: Vec<PolicySeen>,
+    /// The stampings that have an origin or other serials, which their records in the shards lack.
+    pub(crate) unusual_stampings: Vec<Stamping>,
 }
 
 /// Reads the records of each scan once, when the model reaches the scan's index. They are nearly in
@@ -168,7 +170,7 @@ impl ScanSorter {
         for (node, head) in std::mem::take(&mut evidence.scans) {
             self.sort(head.kept_as, keys, |_| {});
             match &self.read[&head.kept_as] {
-                Ok(Common { series, policies }) => {
+                Ok(Common { series, policies, .. }) => {
                     evidence.scans.insert(node, Scan { series: series.clone(), policies: policies.clone(), ..head });
                 }
                 Err(cause) => evidence.gaps.push(gap(node, cause)),
@@ -195,6 +197,10 @@ impl Common {
         match message.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
             Item::Series(series) => self.series.push(series),
             Item::Policy(policy) => self.policies.push(wire::policy(&policy)),
+            Item::Stamping(stamping) if stamping.origin != 0 || !stamping.other_serials.is_empty() => {
+                self.unusual_stampings.push(stamping.clone());
+                return Scanned::of(Item::Stamping(stamping)).map(Some);
+            }
             item => return Scanned::of(item).map(Some),
         }
         Ok(None)

@@ -93,6 +93,7 @@ impl ShardKeys {
             | Request::VoidOrder { order }
             | Request::VoidForSellerFault { order }
             | Request::StampDocument { order, .. }
+            | Request::RedeemReceipt { order, .. }
             | Request::GetOrder { order, .. } => Some(self.of_order(*order)),
             Request::SettleRefund { payment, .. }
             | Request::ReversePayment { payment, .. }

@@ -9,8 +9,8 @@ use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
 use super::spill::{Loaded, Sorted};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
-use crate::model::Reply;
+use crate::history::{Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
+use crate::model::{Answer, Reply};
 use crate::util::hash::Map;
 
 /// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
@@ -41,6 +41,8 @@ pub enum Piece {
     Provider(ProviderEvent),
     Command(Command),
     Expired(OrderId, Expiry),
+    /// A command of a recovery, with the receipt that it stands for, if any.
+    Recovery(Place, Option<Request>, Reply),
 }
 
 /// One order, payment or refund on a page of a list.
@@ -83,6 +85,7 @@ coded_struct! {
 coded_enum! {
     Piece {
         1 Call(op), 2 Late(nth, answer), 3 Listed(listed), 4 Provider(event), 5 Command(command), 6 Expired(order, expiry),
+        7 Recovery(place, receipt, reply),
     }
     Page { 1 Order(seen), 2 Payment(seen), 3 Refund(seen) }
 }
@@ -144,6 +147,10 @@ pub struct Shard {
     pub commands: Vec<Command>,
     /// The index in `commands` of each log position.
     at: Map<Place, usize>,
+    /// The commands that receipts led to, and the ordinary steps that the commands of a recovery
+    /// took. Several steps may share a position.
+    pub(crate) receipts: Vec<Command>,
+    pub(crate) steps: Vec<Command>,
     pub expired: Map<OrderId, Expiry>,
     /// By node. Replicas with identical records share one entry.
     pub scans: Map<u16, ScanRecords>,
@@ -152,12 +159,14 @@ pub struct Shard {
 impl Shard {
     /// Keeps the allocations for the next shard.
     fn clear(&mut self) {
-        let Self { ops, listed, provider, commands, at, expired, scans } = self;
+        let Self { ops, listed, provider, commands, at, receipts, steps, expired, scans } = self;
         ops.clear();
         listed.clear();
         provider.clear();
         commands.clear();
         at.clear();
+        receipts.clear();
+        steps.clear();
         expired.clear();
         scans.values_mut().for_each(ScanRecords::clear);
     }
@@ -189,6 +198,13 @@ impl Shard {
             Piece::Expired(order, expiry) => {
                 self.expired.insert(order, expiry);
             }
+            Piece::Recovery(place, receipt, reply) => {
+                if let Answer::Recovered { steps, .. } = &reply.answer {
+                    let step = |(request, answer)| Command { place, request, reply: Reply { place, replayed: false, answer } };
+                    self.steps.extend(steps.iter().cloned().map(step));
+                }
+                self.receipts.extend(receipt.map(|request| Command { place, request, reply }));
+            }
         }
     }
 
@@ -196,6 +212,26 @@ impl Shard {
     #[must_use]
     pub fn at(&self, place: Place) -> Option<&Command> {
         self.at.get(&place).map(|at| &self.commands[*at])
+    }
+
+    /// As [`Self::at`], or else the step of a recovery at that position which `request` repeats.
+    pub(crate) fn execution(&self, place: Place, request: &Request) -> Option<&Command> {
+        self.at(place).or_else(|| self.steps.iter().find(|step| step.place == place && step.request == *request))
+    }
+
+    /// Whether a recovery undid the entry at `place`, to record its payment again.
+    pub(crate) fn is_recorded_again(&self, place: Place) -> bool {
+        self.steps.iter().any(|step| matches!(step.request, Request::CorrectEntry { entry, .. } if entry == place))
+    }
+
+    /// The documents that a receipt put back without using a stamp of their order.
+    pub(crate) fn surplus_documents(&self) -> impl Iterator<Item = (OrderId, Digest)> {
+        self.receipts.iter().filter_map(|command| match (&command.request, &command.reply.answer) {
+            (Request::RedeemReceipt { order, stamping, .. }, Answer::Recovered { is_surplus: true, .. }) => {
+                Some((*order, stamping.as_ref()?.0))
+            }
+            _ => None,
+        })
     }
 
     /// An empty map with capacity for the shard's orders, at two calls per order.

@@ -1,11 +1,12 @@
 //! V4: every number of a series is issued, voided, reserved or free, and allocated numbers are
-//! consecutive. They skip only the gaps of a restore, which V1 compares with the log.
+//! consecutive. They skip only the gaps of a restore, which V1 compares with the log. Numbers in a
+//! gap belong to an order only if its sale was put back.
 
 use std::collections::BTreeMap;
 
 use crate::checks::evidence::{Evidence, ScanRecords};
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{OrderState, SeriesCode};
+use crate::history::{OrderState, SerialsSeen, SeriesCode};
 use crate::model::{order_text, series_code, series_text};
 use crate::proto::admin::Series;
 
@@ -14,6 +15,8 @@ use crate::proto::admin::Series;
 pub struct SerialCounts {
     /// First number and quantity of everything that was ever issued.
     allocated: Vec<(u64, u32)>,
+    /// Serials on documents that are outside the range of their order.
+    substitutes: Vec<u64>,
     issued: u64,
     voided: u64,
     reserved: u64,
@@ -22,6 +25,7 @@ pub struct SerialCounts {
 impl SerialCounts {
     fn add(&mut self, other: Self) {
         self.allocated.extend(other.allocated);
+        self.substitutes.extend(other.substitutes);
         self.issued += other.issued;
         self.voided += other.voided;
         self.reserved += other.reserved;
@@ -92,9 +96,41 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
             }),
         }
     }
+    for ((order, _), stamp) in &records.stampings {
+        let is_own =
+            |own: &SerialsSeen| own.series == stamp.series && stamp.number.wrapping_sub(own.first_number) < own.quantity.into();
+        if records.orders.get(order).is_some_and(|order| !order.serials.as_ref().is_some_and(is_own)) {
+            accounts.0.entry((node, stamp.series)).or_default().substitutes.push(stamp.number);
+        }
+    }
+}
+
+/// Takes the sales that were put back out of the allocated numbers, and adds the replacements. A
+/// substitute in a gap was put back, and so was not allocated either.
+fn apply_recovery(node: u16, index: u64, series: &Series, held: &mut SerialCounts, finding: &mut Finding) {
+    let is_in_gap = |number: u64| series.gaps.iter().any(|gap| (gap.first_number..gap.end_number).contains(&number));
+    let is_restored = |(first, quantity): &mut (u64, u32)| (*first..first.saturating_add((*quantity).into())).all(is_in_gap);
+    let (mut restored, mut replacements) = (0, 0);
+    // A ledger without these counts has had no recovery, and every serial must be in turn.
+    if series.restored > 0 {
+        restored = held.allocated.extract_if(.., is_restored).map(|(_, quantity)| u64::from(quantity)).sum();
+    }
+    if series.replacements > 0 {
+        held.substitutes.retain(|number| !is_in_gap(*number));
+        replacements = held.substitutes.len() as u64;
+        held.allocated.extend(held.substitutes.iter().map(|number| (*number, 1)));
+    }
+    let kept = (series.restored, series.replacements);
+    if kept != (restored, replacements) {
+        finding.violated(&[], Some(index), || {
+            let (code, sums) = (&series.series_code, (restored, replacements));
+            format!("node {node}: series {code} counts (restored, replacements) {kept:?}, but its records sum to {sums:?}")
+        });
+    }
 }
 
 fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, finding: &mut Finding) {
+    apply_recovery(node, index, series, &mut held, finding);
     held.allocated.sort_unstable();
     let code = &series.series_code;
     let mut next = series.first_number;

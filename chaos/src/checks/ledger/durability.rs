@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::checks::evidence::{Op, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{OrderState, Outcome, PaymentOutcome, Place, Purpose, Request, WriteAnswer, Written};
+use crate::history::{Digest, OrderState, Outcome, PaymentOutcome, Place, Purpose, Request, WriteAnswer, Written};
 use crate::model::{order_text, series_text};
 
 fn finding() -> Finding {
@@ -35,6 +35,10 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
             }
             for (node, scan, records) in &distinct {
                 if lagging.contains(node) && place.log_index > scan.header.applied_index {
+                    continue;
+                }
+                // The correction is the permanent record of an entry that a recovery undid.
+                if case.lot.is_recorded_again(place) && records.corrections.contains_key(&place) {
                     continue;
                 }
                 if let Some(lost) = find_loss(scan, records, op, written) {
@@ -136,7 +140,7 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
     }
 }
 
-/// Looks for an acknowledged reversal or correction.
+/// Looks for an acknowledged reversal, correction or receipt.
 fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> Option<String> {
     match request {
         Request::ReversePayment { payment, reference, .. } => {
@@ -147,6 +151,11 @@ fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> O
         Request::CorrectEntry { entry, .. } => {
             let is_kept = records.corrections.get(entry).is_some_and(|seen| seen.place == place);
             (!is_kept).then(|| format!("the correction of the entry at {entry} is missing"))
+        }
+        Request::RedeemReceipt { order, stamping, .. } => {
+            let has_document = |stamping: &(Digest, _, _)| records.stampings.contains_key(&(*order, stamping.0));
+            let is_kept = records.orders.contains_key(order) && stamping.as_deref().is_none_or(has_document);
+            (!is_kept).then(|| format!("what a receipt put back for order {} is missing", order_text(*order)))
         }
         _ => None,
     }

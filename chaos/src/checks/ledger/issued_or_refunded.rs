@@ -27,12 +27,14 @@ struct Observations<'a> {
     /// Includes a log index at which the order was already voided.
     voided: Map<OrderId, (u64, u64)>,
     stamped: Map<OrderId, u64>,
+    /// Orders with a document that a receipt put back without a stamp. It counts as a loss.
+    with_surplus: Set<OrderId>,
 }
 
 impl<'a> Observations<'a> {
     fn new(mistakes: &'a Mistakes<'a>, revocable: &'a Set<OrderId>) -> Self {
-        let (outcomes, applied, refunds, voided, stamped) = Default::default();
-        Self { mistakes, revocable, outcomes, applied, refunds, voided, stamped }
+        let (outcomes, applied, refunds, voided, stamped, with_surplus) = Default::default();
+        Self { mistakes, revocable, outcomes, applied, refunds, voided, stamped, with_surplus }
     }
 
     fn payment_key(&self, name: &'a PaymentName, recorded: Place) -> Key<'a> {
@@ -127,7 +129,7 @@ impl<'a> Observations<'a> {
             (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, WriteAnswer::Voided { .. }) => {
                 self.voided.entry(*order).or_insert((written.receipt.place.log_index, op));
             }
-            (Request::StampDocument { order, .. }, WriteAnswer::Stamped { .. }) => {
+            (Request::StampDocument { order, .. }, WriteAnswer::Stamped { .. }) if !self.with_surplus.contains(order) => {
                 self.stamped.entry(*order).or_insert(op);
             }
             _ => {}
@@ -138,7 +140,7 @@ impl<'a> Observations<'a> {
         match &read.answer {
             ReadAnswer::Payment(shown) => self.see_payment(finding, shown, op),
             ReadAnswer::Order(shown) => self.see_order(finding, shown, op),
-            ReadAnswer::SerialStamped { order, .. } => {
+            ReadAnswer::SerialStamped { order, .. } if !self.with_surplus.contains(order) => {
                 self.stamped.entry(*order).or_insert(op);
             }
             ReadAnswer::SerialVoided { order, .. } if !self.revocable.contains(order) => {
@@ -214,7 +216,8 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let (outcomes, applied) = (case.lot.map(), case.lot.map());
-    let mut seen = Observations { outcomes, applied, ..Observations::new(&case.mistakes, &case.revocable) };
+    let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
+    let mut seen = Observations { outcomes, applied, with_surplus, ..Observations::new(&case.mistakes, &case.revocable) };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {

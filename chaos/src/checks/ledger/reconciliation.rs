@@ -3,7 +3,7 @@
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
 //! and none is paid out twice. After a restore, a payment or a refund of the lost history may be
-//! missing. `returns` compares the fees and the reversals.
+//! missing, unless a recovery was finished. `returns` compares the fees and the reversals.
 
 use std::cell::LazyCell;
 
@@ -62,7 +62,9 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
                         )
                     });
                 }
-                None if accepted().next().is_none() => undelivered += u64::from(!calls.iter().any(|op| was_lost(case, op))),
+                None if accepted().next().is_none() => {
+                    undelivered += u64::from(is_recovered(case) || !calls.iter().any(|op| was_lost(case, op)))
+                }
                 None if accepted().any(|(log_index, _)| log_index <= scan.header.applied_index) => {
                     finding.violated(&ops(), index, || {
                         format!(
@@ -106,8 +108,16 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
     let mut paid_out = PaidOut::default();
     for event in &case.lot.provider {
         let ProviderStep::PaidOut { reference } = &event.step else { continue };
+        if super::returns::is_reversal(case, &event.payment, reference) {
+            continue;
+        }
         if paid_out.insert(&event.payment, (reference, event.amount_idr)).is_some() {
             let id = &event.payment.payment_id;
+            // In a run with a recovery, the clerk pays whatever a list offers.
+            if case.evidence.log.recovery_began.is_some() {
+                finding.violated(&[], None, || format!("the refund of payment {id} was paid out twice"));
+                continue;
+            }
             finding.mark_inconclusive(format!("the refund of payment {id} was paid out twice, which is a bug in the tool"));
         }
     }
@@ -120,7 +130,9 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
     for (node, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
         let is_behind = scan.header.applied_index < final_index;
-        let is_kept = |name: &PaymentName| !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name));
+        let is_kept = |name: &PaymentName| {
+            is_recovered(case) || !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name))
+        };
         for (name, (reference, amount_idr)) in paid_out.iter().filter(|(name, _)| is_kept(name)) {
             finding.checked += 1;
             let id = &name.payment_id;
@@ -199,6 +211,11 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
             finding.mark_inconclusive(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
         }
     }
+}
+
+/// Whether the lost payments and payouts have been entered again.
+const fn is_recovered(case: &Case) -> bool {
+    case.evidence.log.recovery_finished.is_some()
 }
 
 /// Whether the call was accepted in the history that a restore lost.

@@ -2,7 +2,7 @@
 
 use crate::checks::case::NaturalId;
 use crate::checks::{Case, Finding};
-use crate::history::{PaymentName, PaymentSeen, ProviderStep, ReversalKind, Text};
+use crate::history::{PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text};
 use crate::util::hash::Map;
 
 /// What the provider's books say about one charge.
@@ -13,6 +13,13 @@ struct Booked<'a> {
     returns: Vec<(&'a Text, ReversalKind, i64)>,
 }
 
+/// Whether a recovery recorded this payout as a reversal, because no refund of its amount was due.
+pub(super) fn is_reversal(case: &Case, paid: &PaymentName, paid_as: &Text) -> bool {
+    case.lot.steps.iter().any(|step| {
+        matches!(&step.request, Request::ReversePayment { payment, reference, .. } if (payment, reference) == (paid, paid_as))
+    })
+}
+
 pub(super) fn fees_and_reversals_agree(case: &Case, finding: &mut Finding) {
     let mut books: Map<&PaymentName, Booked> = Map::default();
     for event in &case.lot.provider {
@@ -20,6 +27,9 @@ pub(super) fn fees_and_reversals_agree(case: &Case, finding: &mut Finding) {
             ProviderStep::FeeAdded => books.entry(&event.payment).or_default().fee_idr = event.amount_idr,
             ProviderStep::Returned { reference, kind } => {
                 books.entry(&event.payment).or_default().returns.push((reference, *kind, event.amount_idr));
+            }
+            ProviderStep::PaidOut { reference } if is_reversal(case, &event.payment, reference) => {
+                books.entry(&event.payment).or_default().returns.push((reference, ReversalKind::Refund, event.amount_idr));
             }
             _ => {}
         }

@@ -153,8 +153,14 @@ fn bindings(case: &Case) -> Vec<Binding> {
     found
 }
 
-/// A stamp stays on one document, and a document has one stamp per order.
+/// A stamp stays on one document, and a document has one stamp per order, besides those that
+/// receipts put back.
 fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
+    let of_receipt = |op: &Op| match &op.invoke.request {
+        Request::RedeemReceipt { stamping: Some(stamping), .. } => Some(**stamping),
+        _ => None,
+    };
+    let put_back: Set<(Digest, SeriesCode, u64)> = case.lot.ops.iter().filter_map(of_receipt).collect();
     let mut by_stamp: Map<(SeriesCode, u64), Binding> = Map::default();
     let mut by_document: Map<(OrderId, Digest), Binding> = Map::default();
     for binding in bindings(case) {
@@ -165,6 +171,9 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
             finding.violated(&op_ids([first.op, binding.op]), None, || {
                 format!("serial {series}/{number} was reported on two documents")
             });
+        }
+        if put_back.contains(&(binding.document, binding.stamp.0, number)) {
+            continue;
         }
         let first = *by_document.entry((binding.order, binding.document)).or_insert(binding);
         if first.stamp != binding.stamp {

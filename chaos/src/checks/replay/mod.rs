@@ -21,7 +21,7 @@ use crate::checks::evidence::reads::ReadAt;
 use crate::checks::evidence::{Command, Evidence, Expiry, Parts, Piece, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
-use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
+use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply, receipt_of};
 use crate::util::hash::Map;
 
 /// Entries are passed between threads in batches of this many commands.
@@ -49,6 +49,8 @@ pub struct Replay {
     pub reads_beyond: u64,
     /// The commands that only a restore may write, each with its log index.
     pub restore_commands: Vec<(u64, LoggedCommand)>,
+    /// Likewise the commands that begin a recovery or set leases.
+    pub(crate) recovery_starts: Vec<(u64, LoggedCommand)>,
 }
 
 /// A log entry that the model has executed. A second thread processes it further.
@@ -147,6 +149,8 @@ impl Replay {
             }
             let of_restore = entry.commands.iter().filter(|command| command.is_of_restore());
             replay.restore_commands.extend(of_restore.map(|command| (log_index, command.clone())));
+            let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
+            replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
             let expired = expired(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -225,10 +229,20 @@ fn add_to_shards(executed: Executed, links: &ShardKeys, shards: &mut Sorter<Piec
         shards.put(links.of_order(order), &Piece::Expired(order, expiry));
     }
     for (offset, (command, reply)) in (0..).zip(executed.commands) {
-        let LoggedCommand::Client(request) = command else { continue };
         let place = Place { log_index: executed.log_index, offset };
-        let shard = links.of_request(&request).unwrap_or(0);
-        shards.put(shard, &Piece::Command(Command { place, request, reply }));
+        match command {
+            LoggedCommand::Client(request) => {
+                shards.put(links.of_request(&request).unwrap_or(0), &Piece::Command(Command { place, request, reply }));
+            }
+            LoggedCommand::Recovery(command) => {
+                let receipt = receipt_of(&command);
+                let step = if let Answer::Recovered { steps, .. } = &reply.answer { steps.first() } else { None };
+                if let Some(shard) = receipt.as_ref().or(step.map(|(request, _)| request)).and_then(|it| links.of_request(it)) {
+                    shards.put(shard, &Piece::Recovery(place, receipt, reply));
+                }
+            }
+            _ => {}
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use super::differences::{order_difference, policy_difference, refund_difference}
 use super::lists;
 use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request, SeriesCode};
 use crate::model::serial_code::SerialCodes;
-use crate::model::{Issued, Ledger, Order, order_text, series_text};
+use crate::model::{Issued, Ledger, Order, Serial, order_text, series_text};
 
 pub(crate) fn mismatch(ledger: &Ledger, request: &Request, read: &Read, codes: &SerialCodes) -> Option<String> {
     let fault = match (request, &read.answer) {
@@ -74,15 +74,18 @@ fn payment_mismatch(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -
 
 fn serial_mismatch(
     ledger: &Ledger,
-    (code, number): (SeriesCode, u64),
+    serial @ (code, number): Serial,
     document: Option<&Digest>,
     answer: &ReadAnswer,
 ) -> Option<String> {
     let name = || format!("stamp {}/{number}", series_text(code));
-    let series = ledger.series.get(&code);
-    let given_out = series.is_some_and(|series| series.has_issued(number));
-    // The lost history may have opened a series that a restored ledger does not know.
-    let is_in_gap = series.map_or(ledger.restored_at_index > 0, |series| series.is_in_gap(number));
+    let differs =
+        |expected| (expected != *answer).then(|| format!("{} was {expected:?}, but was reported as {answer:?}", name()));
+    if let Some(expected) = stamped_in_recovery(ledger, serial, document) {
+        return differs(expected);
+    }
+    let is_in_gap = ledger.is_lost_or_replaced(serial);
+    let given_out = ledger.series.get(&code).is_some_and(|series| series.has_issued(number) || series.is_in_gap(number));
     let order = match answer {
         // V3 reports a genuine code that was called forged.
         ReadAnswer::SerialForged => return None,
@@ -91,6 +94,7 @@ fn serial_mismatch(
         ReadAnswer::SerialUnknown if given_out => return Some(format!("{} was issued, but was reported as unknown", name())),
         ReadAnswer::SerialUnknown => return None,
         ReadAnswer::SerialIssued { order, .. }
+        | ReadAnswer::SerialUnconfirmed { order, .. }
         | ReadAnswer::SerialStamped { order, .. }
         | ReadAnswer::SerialVoided { order, .. } => order,
         _ => return Some("a lookup of a serial returned something else".into()),
@@ -115,9 +119,19 @@ fn serial_mismatch(
             stamped_at_ms: stamped.at_ms,
             document_matches: document == Some(there),
         },
+        _ if ledger.is_unconfirmed(holder) => ReadAnswer::SerialUnconfirmed { order: *order, issued_at_ms: issued.at_ms },
         _ => ReadAnswer::SerialIssued { order: *order, issued_at_ms: issued.at_ms },
     };
-    (expected != *answer).then(|| format!("{} was {expected:?}, but was reported as {answer:?}", name()))
+    differs(expected)
+}
+
+/// The response for a serial that is on a document as a replacement or by a receipt. It stays there
+/// whatever becomes of its order, and its stamping may be older than the order's issue.
+fn stamped_in_recovery(ledger: &Ledger, serial: Serial, document: Option<&Digest>) -> Option<ReadAnswer> {
+    let (order, there) = ledger.unusual_document(serial)?;
+    let stamped_at_ms = ledger.stamping(*order, there)?.stamped.at_ms;
+    let issued_at_ms = ledger.orders[order].issued.as_ref().map_or(stamped_at_ms, |issued| issued.at_ms.min(stamped_at_ms));
+    Some(ReadAnswer::SerialStamped { order: *order, issued_at_ms, stamped_at_ms, document_matches: document == Some(there) })
 }
 
 /// If the order holds the serial, returns the order, its issue and the serial's offset in its
@@ -136,6 +150,11 @@ fn refund_page_mismatch(
     refunds: &[RefundSeen],
     has_more: bool,
 ) -> Option<String> {
+    if ledger.holds_refunds() {
+        return refunds
+            .first()
+            .map(|seen| format!("the refund of payment {} is held, but was listed", seen.payment.payment_id));
+    }
     let behind = |place: &Place| after.is_none_or(|after| *place > after);
     let mut due = ledger.refunds_due.iter().filter(|(place, _)| behind(place));
     for seen in refunds {

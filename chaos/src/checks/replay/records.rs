@@ -3,10 +3,10 @@
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
 use crate::checks::Finding;
 use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
-use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen};
-use crate::model::{Ledger, Order, Series, order_text, series_code};
+use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen, wire};
+use crate::model::{Ledger, Series, Stamping, order_text, series_code, series_text};
 use crate::proto::admin::{self, ScanHeader};
-use crate::util::hash::Set;
+use crate::util::hash::{Map, Set};
 
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
@@ -63,6 +63,7 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     for (version, _) in policies() {
         faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || format!("policy {version}"));
     }
+    compare_origins(ledger, &scan.unusual_stampings, faults);
     faults.finding.checked += ledger.series.len() as u64;
     for seen in &scan.series {
         let model = series_code(&seen.series_code).and_then(|code| ledger.series.get(&code));
@@ -81,6 +82,21 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
         faults.add(|| format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms));
+    }
+}
+
+/// Compares what only a recovery gives to a stamping: its origin, and other serials.
+fn compare_origins(ledger: &Ledger, scanned: &[admin::Stamping], faults: &mut Mismatches) {
+    let mut scanned: Map<_, _> = scanned.iter().filter_map(|seen| Some((wire::stamping(seen)?.0, seen))).collect();
+    for (key @ (order, _), model) in ledger.unusual_stampings() {
+        let others = || {
+            model.others.iter().map(|(code, number)| admin::StampSerial { series_code: series_text(*code), number: *number })
+        };
+        let is_same = |seen: &admin::Stamping| seen.origin() == model.origin && seen.other_serials.iter().cloned().eq(others());
+        faults.modelled(scanned.remove(key).is_some_and(is_same), || format!("the origin of {}", stamping_name(*order)));
+    }
+    for (order, _) in scanned.into_keys() {
+        faults.scanned(None, || format!("the origin of {}", stamping_name(order)));
     }
 }
 
@@ -105,9 +121,9 @@ impl<'a> Presence<'a> {
         let Ledger { orders, payments, refunds, corrections, .. } = self.ledger;
         // Look up all rows first: the processor overlaps cache misses only in a short loop.
         let row = |record: &Scanned| match record {
-            Scanned::Order(OrderSeen { order, .. }) | Scanned::Stamping(order, ..) => orders.get_index_of(order),
+            Scanned::Order(OrderSeen { order, .. }) => orders.get_index_of(order),
             Scanned::Payment(seen) => payments.get_index_of(&seen.payment),
-            Scanned::Refund(_) | Scanned::Correction(_) => None,
+            Scanned::Stamping(..) | Scanned::Refund(_) | Scanned::Correction(_) => None,
         };
         let rows: Vec<Option<usize>> = records.iter().map(row).collect();
         for (record, row) in records.iter().zip(rows) {
@@ -127,8 +143,8 @@ impl<'a> Presence<'a> {
                     self.refunds.insert(name.clone());
                 }
                 Scanned::Stamping(order, document, seen) => {
-                    let model = row.and_then(|row| stampings(&orders[row]).find(|(on, _)| on == document));
-                    let difference = model.map(|(_, model)| (model != *seen).then_some("the serial, its position or its time"));
+                    let model = self.ledger.stamping(*order, document).as_ref().map(as_scanned);
+                    let difference = model.map(|model| (model != *seen).then_some("the serial, its position or its time"));
                     faults.scanned(difference, || stamping_name(*order));
                     self.stampings.insert((*order, *document));
                 }
@@ -145,8 +161,8 @@ impl<'a> Presence<'a> {
 fn report_missing(ledger: &Ledger, there: &Presence, faults: &mut Mismatches) {
     for (row, (id, order)) in ledger.orders.iter().enumerate() {
         faults.modelled(there.orders[row], || order_name(*id));
-        for (document, _) in stampings(order) {
-            faults.modelled(there.stampings.contains(&(*id, document)), || stamping_name(*id));
+        for (document, _) in order.issued.iter().flat_map(|issued| &issued.documents) {
+            faults.modelled(there.stampings.contains(&(*id, *document)), || stamping_name(*id));
         }
     }
     for (row, name) in ledger.payments.keys().enumerate() {
@@ -180,19 +196,17 @@ fn stamping_name(id: OrderId) -> String {
     format!("a stamp of {} on a document", order_name(id))
 }
 
-/// An order's stamps on documents, as a scan would show them.
-fn stampings(order: &Order) -> impl Iterator<Item = (Digest, StampingSeen)> {
-    let numbered = order.issued.iter().flat_map(|issued| issued.documents.iter().zip(issued.first_number..));
-    numbered.map(|((document, stamped), number)| {
-        (*document, StampingSeen { series: order.series, number, place: stamped.place, stamped_at_ms: stamped.at_ms })
-    })
+const fn as_scanned(&Stamping { serial: (series, number), stamped, .. }: &Stamping) -> StampingSeen {
+    StampingSeen { series, number, place: stamped.place, stamped_at_ms: stamped.at_ms }
 }
 
 fn same_series(model: &Series, seen: &admin::Series) -> bool {
-    let opened = seen.opened.map(crate::history::wire::place);
+    let opened = seen.opened.map(wire::place);
     let terms = (model.first_number, model.capacity, model.face_value_idr, model.payment_window_ms);
     terms == (seen.first_number, seen.capacity, seen.face_value_idr, seen.payment_window_ms)
         && (model.issued, model.voided, model.reserved, Some(model.opened)) == (seen.issued, seen.voided, seen.reserved, opened)
+        && (model.recovery.ceiling, model.recovery.replacements, model.recovery.restored)
+            == (seen.ceiling, seen.replacements, seen.restored)
         && model.gaps.iter().cloned().eq(seen.gaps.iter().map(|gap| gap.first_number..gap.end_number))
 }
 

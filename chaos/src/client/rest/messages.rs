@@ -62,7 +62,7 @@ pub(super) fn recorded(json: Object) -> Parsed<v1::RecordPaymentResponse> {
         receipt: json.message("receipt", receipt)?,
         outcome: payment_outcome(json)?,
         serials: json.message("serials", serials)?,
-        recovery_receipt: String::new(),
+        ..Default::default()
     })
 }
 
@@ -76,11 +76,11 @@ pub(super) fn voided(json: Object) -> Parsed<v1::VoidOrderResponse> {
 
 pub(super) fn stamped(json: Object) -> Parsed<v1::StampDocumentResponse> {
     Ok(v1::StampDocumentResponse {
-        recovery_receipt: String::new(),
         receipt: json.message("receipt", receipt)?,
         series_code: json.get("series_code")?,
         number: json.get("number")?,
         code: json.get("code")?,
+        ..Default::default()
     })
 }
 
@@ -101,6 +101,8 @@ pub(super) fn serial_read(json: Object) -> Parsed<v1::VerifySerialResponse> {
         stamped_at_ms: json.get("stamped_at_ms")?,
         document_matches: json.get("document_matches")?,
         voided_at_ms: json.get("voided_at_ms")?,
+        // An older node lacks it.
+        unconfirmed: json.0.contains_key("unconfirmed") && json.get("unconfirmed")?,
         ..Default::default()
     })
 }

@@ -22,7 +22,7 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 use super::channel::DRILL_KEY;
 use super::classify::was_never_sent;
-use super::{CONNECTION_REFUSED, NodeAddress};
+use super::{CONNECTION_REFUSED, NodeAddress, Receipts};
 use crate::history::{Consistency, Outcome, Request};
 use crate::host::network::{Connector, External, Role};
 use crate::limits;
@@ -73,10 +73,16 @@ impl Rest {
     ///
     /// # Errors
     /// The node's response arrived whole, but violates the protocol.
-    pub(super) async fn call(&self, request: &Request, deadline: Option<Duration>) -> Result<Outcome, Malformed> {
+    pub(super) async fn call(
+        &self,
+        request: &Request,
+        deadline: Option<Duration>,
+        receipts: &Receipts,
+    ) -> Result<Outcome, Malformed> {
         match self.exchange(request, deadline).await {
             // A proxy in front of an external node may send errors of its own.
             Ok(response) if self.external.is_some() && response.is_foreign_error() => Ok(unknown(&response.status)),
+            Ok(response) if receipts.are_kept() => Ok(receipts.keep(&response.recovery_receipt(), response.outcome(request)?)),
             Ok(response) => response.outcome(request),
             Err(outcome) => Ok(outcome),
         }

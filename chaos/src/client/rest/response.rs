@@ -59,6 +59,12 @@ impl Response {
         outcome.map_err(|why| Malformed(format!("status {}: {why}", self.status.as_u16())))
     }
 
+    /// Empty if the response has none.
+    pub(super) fn recovery_receipt(&self) -> String {
+        let json: Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        json["recovery_receipt"].as_str().unwrap_or_default().to_owned()
+    }
+
     fn problem(&self, is_read: bool) -> Result<Outcome, String> {
         let Problem { status, reason, effect, field, mut metadata } =
             serde_json::from_slice(&self.body).map_err(|error| error.to_string())?;

@@ -43,7 +43,7 @@ fn address(port: u16, dialer: Dialer) -> NodeAddress {
 }
 
 async fn outcome(request: &Request, response: String) -> Result<Outcome, Malformed> {
-    Rest::new(&address(serve(response).await.0, Dialer::default())).call(request, None).await
+    Rest::new(&address(serve(response).await.0, Dialer::default())).call(request, None, &Receipts::default()).await
 }
 
 fn pay() -> Request {
@@ -119,19 +119,19 @@ async fn problem_is_classified_by_its_effect() {
 async fn error_without_problem_details_may_come_only_from_a_proxy() {
     let (port, _) = serve(http(502, "text/html", &"Bad Gateway")).await;
     let (local, external) = (address(port, Dialer::default()), address(port, Dialer::external(External::default())));
-    assert!(Rest::new(&local).call(&CANCEL, None).await.is_err());
-    assert!(matches!(Rest::new(&external).call(&CANCEL, None).await, Ok(Outcome::Unknown { .. })));
+    assert!(Rest::new(&local).call(&CANCEL, None, &Receipts::default()).await.is_err());
+    assert!(matches!(Rest::new(&external).call(&CANCEL, None, &Receipts::default()).await, Ok(Outcome::Unknown { .. })));
     assert!(rest_problem(&external).await.unwrap().contains("status 502"));
 }
 
 #[tokio::test]
 async fn only_a_refused_connection_is_certainly_not_sent() {
-    let refused = Rest::new(&address(UNUSED_PORT, Dialer::default())).call(&CANCEL, None).await;
+    let refused = Rest::new(&address(UNUSED_PORT, Dialer::default())).call(&CANCEL, None, &Receipts::default()).await;
     assert_eq!(refused, Ok(Outcome::NotDone { reason: CONNECTION_REFUSED.into() }));
     let whole = http(200, JSON, &paid());
     for cut in [0, 20, whole.len() - 1] {
         let (port, requests) = serve(whole[..cut].to_owned()).await;
-        let broken = Rest::new(&address(port, Dialer::default())).call(&pay(), None).await;
+        let broken = Rest::new(&address(port, Dialer::default())).call(&pay(), None, &Receipts::default()).await;
         assert!(matches!(broken, Ok(Outcome::Unknown { .. })), "{broken:?}");
         assert_eq!(requests.len(), 1, "the pool does not retry");
     }
@@ -143,7 +143,7 @@ async fn request_carries_drill_key_and_deadline() {
     let external = External { authorization: Some("Bearer key".parse().unwrap()), ..External::default() };
     let rest = Rest::new(&address(port, Dialer::external(external).in_drill(77)));
     let verify = Request::VerifySerial { code: "A/B C".into(), consistency: Consistency::Stale, document: Some([0xab; 32]) };
-    rest.call(&verify, Some(Duration::from_millis(400))).await.unwrap();
+    rest.call(&verify, Some(Duration::from_millis(400)), &Receipts::default()).await.unwrap();
     let sent = requests.recv().await.unwrap();
     let line = format!("GET /v1/stamps/A%2FB%20C?consistency=stale&document_sha256={} HTTP/1.1", "ab".repeat(32));
     for expected in [&line, "stampede-drill: 77", "authorization: Bearer key", "stampede-timeout-ms: 400"] {

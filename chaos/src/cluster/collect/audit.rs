@@ -10,9 +10,11 @@ use tokio::time::timeout;
 use crate::cluster::Node;
 use crate::limits;
 use crate::proto::admin::logged_command::Command as Logged;
+use crate::proto::admin::recovery_command::Command as LoggedRecovery;
 use crate::proto::admin::{self, ExportAuditRequest, ExportAuditResponse, ExportLogResponse};
 use crate::proto::storage::audit_record::Body;
 use crate::proto::storage::command::Command as Stored;
+use crate::proto::storage::recovery_command::Command as StoredRecovery;
 use crate::proto::storage::{self, AuditRecord, CommandBatch};
 
 /// The hash of each audit record from `from_index` on, in hexadecimal.
@@ -63,9 +65,30 @@ fn logged(stored: storage::Command) -> anyhow::Result<admin::LoggedCommand> {
         Some(Stored::SkipSerials(storage::SkipSerials { series_code, floor })) => {
             Logged::SkipSerials(admin::SkipSerials { series_code, floor })
         }
+        Some(Stored::Recovery(command)) => {
+            Logged::Recovery(admin::RecoveryCommand { command: Some(recovery_start(command.command)?) })
+        }
         other => bail!("an unexpected command follows the kept history: {other:?}"),
     };
     Ok(admin::LoggedCommand { command: Some(command) })
+}
+
+fn recovery_start(stored: Option<StoredRecovery>) -> anyhow::Result<LoggedRecovery> {
+    Ok(match stored {
+        Some(StoredRecovery::Begin(storage::RecoveryTerms {
+            holds_traffic,
+            is_rehearsal,
+            knows_all_series,
+            needs_new_key,
+        })) => LoggedRecovery::Begin(admin::RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key }),
+        Some(StoredRecovery::SetLeases(change)) => {
+            let storage::SerialLeases { revision, target, record } = change.leases.unwrap_or_default();
+            let ceiling = |storage::SeriesCeiling { series_code, ceiling }| admin::SeriesCeiling { series_code, ceiling };
+            let ceilings = change.ceilings.into_iter().map(ceiling).collect();
+            LoggedRecovery::SetLeases(admin::LeaseChange { revision, target: target.unwrap_or_default(), record, ceilings })
+        }
+        other => bail!("an unexpected command of a recovery follows the kept history: {other:?}"),
+    })
 }
 
 /// One node's stream of audit records.

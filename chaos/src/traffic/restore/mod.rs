@@ -2,7 +2,11 @@
 //! the new cluster.
 //!
 //! Buyers, the provider and the clerk are not told of the restore. They retry into the new cluster
-//! whatever they were doing.
+//! whatever they were doing. The portals and the provider then repeat what was lost (`recovery`),
+//! from their own records (`portal`).
+
+mod portal;
+mod recovery;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,10 +14,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
 
+use self::portal::{Journal, Payout};
+pub(crate) use self::recovery::{catch_up, close_recovery, redeem_receipts, write_payouts, write_statement};
 use super::plan::Buyer;
 use super::{Workload, operator};
 use crate::history::{
-    Consistency, HistoryClosed, Outcome, Purpose, Request, SerialsSeen, SeriesCode, WriteAnswer, Written, series_code,
+    Consistency, HistoryClosed, Outcome, PaymentName, Purpose, Request, SerialsSeen, SeriesCode, Text, WriteAnswer, Written,
+    series_code,
 };
 use crate::limits;
 use crate::scenario::{Series, Span};
@@ -30,6 +37,9 @@ pub(crate) struct ClientRecords {
     /// Acknowledged issues, each with its log index.
     issues: Mutex<Vec<(u64, SerialsSeen)>>,
     successors: Mutex<BTreeMap<SeriesCode, SeriesCode>>,
+    journal: Mutex<Journal>,
+    /// Lost payments that the provider does not report again.
+    left_to_reconcile: Mutex<Vec<Request>>,
 }
 
 impl ClientRecords {
@@ -43,17 +53,36 @@ impl ClientRecords {
     }
 
     pub(super) fn note_request(&self, request: &Request) {
+        self.journal.lock().note_request(request);
         if let Request::PlaceOrder { series, quantity, .. } = request {
             *self.ordered.lock().entry(*series).or_default() += u64::from(*quantity);
         }
     }
 
-    pub(super) fn note_response(&self, outcome: &Outcome) {
-        if let Outcome::Written(Written { receipt, answer: WriteAnswer::Recorded { serials: Some(serials), .. } }) = outcome
-            && self.is_before_disaster()
-        {
+    /// `receipt` is the recovery receipt that came with the response.
+    pub(super) fn note_response(&self, request: &Request, outcome: &Outcome, receipt: Option<Text>) {
+        if !self.is_before_disaster() {
+            return self.journal.lock().note_new_response(request, outcome);
+        }
+        self.journal.lock().note_old_response(request, outcome, receipt);
+        if let Outcome::Written(Written { receipt, answer: WriteAnswer::Recorded { serials: Some(serials), .. } }) = outcome {
             self.issues.lock().push((receipt.place.log_index, serials.clone()));
         }
+    }
+
+    /// Enters a payout in the provider's books, and returns its reference. A further payout for the
+    /// same payment gets one of its own.
+    pub(super) fn note_payout(&self, payment: &PaymentName, amount_idr: i64, reference: Text) -> Text {
+        let payouts = &mut self.journal.lock().payouts;
+        let earlier = payouts.iter().filter(|earlier| earlier.payment == *payment).count();
+        let reference = if earlier == 0 { reference } else { format!("{reference}-{}", earlier + 1).into() };
+        payouts.push(Payout { payment: payment.clone(), amount_idr, reference: reference.clone() });
+        reference
+    }
+
+    /// The successor of a sealed series, once that is open.
+    fn current_series(&self, series: SeriesCode) -> SeriesCode {
+        self.successors.lock().get(&series).copied().unwrap_or(series)
     }
 
     /// A deliberate conflict is refused only if the ledger has the original. If that was lost, the
@@ -85,8 +114,7 @@ impl ClientRecords {
 impl Workload {
     /// Sends the buyer of a sealed series to its successor, once that is open.
     pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
-        let successor = self.records.as_ref().and_then(|records| records.successors.lock().get(&buyer.series).copied());
-        Buyer { series: successor.unwrap_or(buyer.series), ..buyer }
+        Buyer { series: self.records.as_ref().map_or(buyer.series, |records| records.current_series(buyer.series)), ..buyer }
     }
 }
 

@@ -1,0 +1,51 @@
+//! The writes of a recovery, for the search. No response says when they happened, so each counts as
+//! a call with an unknown outcome. The log shows only that they exist.
+
+use std::borrow::Cow;
+
+use smallvec::SmallVec;
+
+use crate::checks::evidence::{Answered, Command, Op, Shard};
+use crate::history::{Invoke, OpId, Outcome, Place, Purpose, Receipt, Request, WriteAnswer, Written};
+use crate::model::Answer;
+use crate::util::hash::Set;
+
+/// The op number of a call that is not in the history.
+pub(super) const HIDDEN: u64 = 0;
+
+/// The entries of the payments that the recovery recorded again.
+pub(super) fn undone(shard: &Shard) -> Set<Place> {
+    let entry = |step: &Command| if let Request::CorrectEntry { entry, .. } = step.request { Some(entry) } else { None };
+    shard.steps.iter().filter_map(entry).collect()
+}
+
+/// The shard's calls, and one from `since_ns` on for each step of the recovery. A document that
+/// used none of its order's stamps takes no part in the order's state.
+pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
+    if shard.steps.is_empty() {
+        return Cow::Borrowed(&shard.ops);
+    }
+    let surplus: Set<_> = shard.surplus_documents().collect();
+    let is_surplus = |op: &Op| matches!(op.invoke.request, Request::StampDocument { order, document } if surplus.contains(&(order, document)));
+    let hidden = shard.steps.iter().map(|step| hidden_call(step, since_ns));
+    shard.ops.iter().cloned().chain(hidden).filter(|op| !is_surplus(op)).collect()
+}
+
+/// For a correction, the call is the one that made the entry, whose own response may be missing.
+fn hidden_call(step: &Command, since_ns: u64) -> Op {
+    let (mut request, mut at_ns, mut answers) = (step.request.clone(), since_ns, SmallVec::new());
+    if let Answer::Corrected(undone) = &step.reply.answer
+        && let Some(outcome) = undone.outcome
+    {
+        let (payment, order, amount_idr) = (undone.payment.clone(), undone.order, undone.amount_idr);
+        (request, at_ns) = (Request::RecordPayment { payment, order, amount_idr, details: None }, 0);
+        let written = Written {
+            receipt: Receipt { place: undone.entry, ..Receipt::default() },
+            answer: WriteAnswer::Noticed { outcome },
+        };
+        answers.push(Answered { at_ns: u64::MAX, outcome: Outcome::Written(written), is_late: false });
+    }
+    let (op, purpose) = (OpId(HIDDEN), Purpose::Indirect);
+    let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 0, node: 0, purpose, through_rest: false, batch: 0, request };
+    Op { nth: 0, invoke, answers }
+}

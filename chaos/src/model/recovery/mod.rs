@@ -1,0 +1,239 @@
+//! Model rules after a restore: the phases of a recovery, serial leases and lost payouts.
+//!
+//! A command of a recovery amounts to a sequence of ordinary steps, such as placing an order and
+//! recording its payment. Its answer lists them, so their events and checks are the ordinary ones.
+
+mod sales;
+mod stampings;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+pub(crate) use stampings::{Serial, Stamping};
+
+use super::ledger::{Ledger, Order, Series};
+use super::reply::{Answer, Reply, executed, refused, replay};
+use crate::history::{
+    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Request, ReversalKind, ReversedAmount, Text, order_id,
+    series_code, wire,
+};
+use crate::proto::admin::recovery_command::Command;
+use crate::proto::admin::{LeaseChange, RecordLostPayoutRequest, RecoveryTerms};
+use crate::util::hash::{Map, Set};
+
+/// The state of the ledger that concerns restores. Its default is that of a ledger without any.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Recovery {
+    /// The log index of the latest `Begin`, or 0.
+    began_at_index: u64,
+    pub(super) terms: RecoveryTerms,
+    /// The log index and the time at which the open recovery began.
+    open: Option<(u64, i64)>,
+    /// How long recoveries were open in all, and when the last one ended.
+    void_delay_ms: i64,
+    finished_at_ms: i64,
+    lease_revision: u64,
+    /// Empty without leases.
+    lease_target: String,
+    /// Stampings that differ from the ordinary: the n-th document with the order's n-th serial.
+    stampings: BTreeMap<(OrderId, Digest), Stamping>,
+    /// The order and the document of each serial in `stampings`.
+    documents: Map<Serial, (OrderId, Digest)>,
+    /// Serials of orders for which another stood in.
+    replaced: Set<Serial>,
+    /// Serials in gaps that belong to an order again.
+    restored: Map<Serial, OrderId>,
+}
+
+/// The part of a series that concerns restores.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct SeriesRecovery {
+    /// With leases, the series issues only numbers below this one.
+    pub(crate) ceiling: u64,
+    /// Serials that went onto documents in place of unconfirmed ones.
+    pub(crate) replacements: u64,
+    /// Serials in its gaps whose sale was put back.
+    pub(crate) restored: u64,
+}
+
+fn done(steps: Vec<(Request, Answer)>) -> Answer {
+    Answer::Recovered { steps, is_surplus: false }
+}
+
+fn conflict(place: Place) -> Reply {
+    refused(place, "RECEIPT_CONFLICT", vec![])
+}
+
+/// The log has the command, but no node can have accepted it.
+fn malformed(place: Place) -> Reply {
+    refused(place, "INVALID_FIELD", vec![])
+}
+
+/// The part of a `RedeemReceipt` call that a logged command shows. `None` for other commands.
+pub(crate) fn receipt_of(command: &Command) -> Option<Request> {
+    let (order, stamping) = match command {
+        Command::RestoreSale(sale) => (&sale.payment.as_ref()?.order_id, None),
+        Command::RestoreStamping(lost) => (
+            &lost.order_id,
+            Some(Box::new((wire::digest(&lost.document_sha256)?, series_code(&lost.series_code)?, lost.number))),
+        ),
+        _ => return None,
+    };
+    Some(Request::RedeemReceipt { order: order_id(order)?, stamping, account: Text::new(), receipt: Text::new() })
+}
+
+impl Ledger {
+    pub(super) fn recover(&mut self, place: Place, command: &Command) -> Reply {
+        let is_traffic = match command {
+            Command::ReapplyPayment(_) => Some(true),
+            Command::RestoreSale(_) | Command::RestoreStamping(_) | Command::RecordLostPayout(_) => Some(false),
+            Command::Begin(_) | Command::Resume(_) | Command::Finish(_) | Command::SetLeases(_) => None,
+        };
+        if let Some(reason) = is_traffic.and_then(|is_traffic| self.hold(is_traffic)) {
+            return refused(place, reason, vec![]);
+        }
+        match command {
+            Command::Begin(terms) => self.begin(place, *terms),
+            Command::Resume(_) | Command::Finish(_) | Command::RecordLostPayout(_) if !self.has_begun_recovery() => {
+                refused(place, "NOT_RESTORED", vec![])
+            }
+            Command::Resume(_) if std::mem::take(&mut self.recovery.terms.holds_traffic) => executed(place, done(vec![])),
+            Command::Resume(_) => replay(place, done(vec![])),
+            Command::Finish(_) if self.recovery.terms.holds_traffic => refused(place, "TRAFFIC_HELD", vec![]),
+            Command::Finish(_) => self.finish(place),
+            Command::RestoreSale(sale) => self.restore_sale(place, sale).unwrap_or_else(|| malformed(place)),
+            Command::RestoreStamping(lost) => self.restore_stamping(place, lost).unwrap_or_else(|| malformed(place)),
+            Command::ReapplyPayment(name) => self.reapply_payment(place, &wire::payment_name(name)),
+            Command::RecordLostPayout(payout) => self.record_lost_payout(place, payout),
+            Command::SetLeases(change) => self.set_leases(place, change),
+        }
+    }
+
+    /// The reason with which a rehearsal or a hold refuses a request, even a repeated one.
+    pub(super) fn hold_on(&self, request: &Request) -> Option<&'static str> {
+        match request {
+            Request::OpenSeries { .. }
+            | Request::OpenSeriesWithFloor { .. }
+            | Request::SetPolicy { .. }
+            | Request::CorrectEntry { .. } => None,
+            _ => self.hold(!matches!(request, Request::SettleRefund { .. })),
+        }
+    }
+
+    fn hold(&self, is_traffic: bool) -> Option<&'static str> {
+        let RecoveryTerms { is_rehearsal, holds_traffic, .. } = self.recovery.terms;
+        is_rehearsal.then_some("REHEARSAL").or((is_traffic && holds_traffic).then_some("TRAFFIC_HELD"))
+    }
+
+    const fn has_begun_recovery(&self) -> bool {
+        self.recovery.began_at_index > 0
+    }
+
+    pub(super) const fn is_recovery_open(&self) -> bool {
+        self.recovery.open.is_some()
+    }
+
+    /// Whether the list of refunds due shows none, so that none is paid out.
+    pub(crate) const fn holds_refunds(&self) -> bool {
+        self.is_recovery_open() || self.recovery.terms.is_rehearsal
+    }
+
+    /// No drill rotates the serial key, so only the restore itself can then open a series.
+    pub(super) fn needs_new_key(&self) -> bool {
+        self.recovery.terms.needs_new_key && self.restored_at_index < self.recovery.began_at_index && !self.series.is_empty()
+    }
+
+    /// Whether a lost history may have put the order's unused serials on documents.
+    pub(crate) fn is_unconfirmed(&self, order: &Order) -> bool {
+        let Some(issued) = order.issued.as_ref().filter(|_| self.has_begun_recovery()) else { return false };
+        issued.place.log_index < self.recovery.began_at_index || self.series[&order.series].is_in_gap(issued.first_number)
+    }
+
+    /// The time during which voids were refused does not count against an order's void window.
+    pub(super) fn void_window_start_ms(&self, issued_at_ms: i64) -> i64 {
+        issued_at_ms + (self.recovery.finished_at_ms - issued_at_ms).clamp(0, self.recovery.void_delay_ms)
+    }
+
+    pub(super) const fn has_leases(&self) -> bool {
+        !self.recovery.lease_target.is_empty()
+    }
+
+    /// Whether the series may issue `stamps` more. The ceiling is exclusive, as is the sum.
+    pub(super) fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
+        !self.has_leases() || series.next_number() + stamps <= series.recovery.ceiling
+    }
+
+    fn begin(&mut self, place: Place, terms: RecoveryTerms) -> Reply {
+        let recovery = &mut self.recovery;
+        recovery.began_at_index = place.log_index;
+        let is_rehearsal = terms.is_rehearsal || recovery.terms.is_rehearsal;
+        recovery.terms =
+            RecoveryTerms { is_rehearsal, needs_new_key: terms.needs_new_key || recovery.terms.needs_new_key, ..terms };
+        recovery.open.get_or_insert((place.log_index, self.now_ms));
+        self.set_leases(place, &LeaseChange { revision: self.recovery.lease_revision, ..LeaseChange::default() })
+    }
+
+    fn finish(&mut self, place: Place) -> Reply {
+        let Some((_, since_ms)) = self.recovery.open.take() else { return replay(place, done(vec![])) };
+        self.recovery.void_delay_ms += self.now_ms - since_ms;
+        self.recovery.finished_at_ms = self.now_ms;
+        executed(place, done(vec![]))
+    }
+
+    fn set_leases(&mut self, place: Place, change: &LeaseChange) -> Reply {
+        if change.revision != self.recovery.lease_revision {
+            return refused(place, "LEASE_STALE", vec![]);
+        }
+        self.recovery.lease_revision += 1;
+        if self.recovery.lease_target != change.target {
+            self.recovery.lease_target.clone_from(&change.target);
+            self.series.values_mut().for_each(|series| series.recovery.ceiling = 0);
+        }
+        for lease in change.ceilings.iter().filter(|_| !change.target.is_empty()) {
+            if let Some(series) = series_code(&lease.series_code).and_then(|code| self.series.get_mut(&code)) {
+                series.recovery.ceiling = lease.ceiling.min(series.end_number());
+            }
+        }
+        executed(place, done(vec![]))
+    }
+
+    /// The transfer settles the refund, or voids the order again, or else is a reversal.
+    fn record_lost_payout(&mut self, place: Place, payout: &RecordLostPayoutRequest) -> Reply {
+        let id = PaymentName { gateway: payout.gateway.as_str().into(), payment_id: payout.payment_id.as_str().into() };
+        let (amount_idr, reference) = (payout.amount_idr, Text::from(payout.reference.as_str()));
+        let Some((name, payment)) = self.find_payment(&id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        let (name, order) = (name.clone(), payment.order);
+        let is_new = payment.reversals.iter().all(|reversal| reversal.reference != reference);
+        let is_refund =
+            self.refunds.get(&name).is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr);
+        let void = self.lost_void(&name, amount_idr).filter(|_| is_new && !is_refund);
+        let mut steps = Vec::new();
+        if let Some(reason) = void {
+            let request =
+                if reason == RefundReason::Void { Request::VoidOrder { order } } else { Request::VoidForSellerFault { order } };
+            steps.push((request, self.void(place, order, reason)));
+        }
+        let (reply, request) = if is_new && (is_refund || void.is_some()) {
+            let reply = self.settle_refund_now(place, &name, amount_idr, &reference);
+            (reply, Request::SettleRefund { payment: name, amount_idr, reference })
+        } else {
+            let (kind, amount) = (ReversalKind::Refund, ReversedAmount::Part(amount_idr));
+            let reply = self.reverse_payment(place, &name, &reference, kind, amount);
+            (reply, Request::ReversePayment { payment: name, reference, kind, amount })
+        };
+        if reply.replayed || !reply.answer.has_effect() {
+            return reply;
+        }
+        steps.push((request, reply.answer));
+        executed(place, done(steps))
+    }
+
+    /// The kind of void that owes exactly `amount_idr`, if the payment's stamps are all unused.
+    fn lost_void(&self, name: &PaymentName, amount_idr: i64) -> Option<RefundReason> {
+        let (_, order) = self.issued_by(name)?;
+        let is_unused = order.state == OrderState::Issued && order.issued.as_ref()?.documents.is_empty();
+        let reasons = [RefundReason::Void, RefundReason::SellerFault];
+        reasons.into_iter().find(|reason| is_unused && self.void_refund_idr(order, *reason) == amount_idr)
+    }
+}

@@ -1,0 +1,152 @@
+//! Model rules that complete a sale whose steps a restore has lost or reordered.
+
+use super::{Serial, conflict, done};
+use crate::history::{
+    OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode, Text, series_code, wire,
+};
+use crate::model::ledger::{Ledger, Order, Payment};
+use crate::model::reply::{Answer, Reply, executed, refused, replay};
+use crate::proto::admin::LostSale;
+
+/// The reason of the correction with which a refund becomes stamps.
+const REASON: &str = "its order was lost in a restore";
+
+impl Ledger {
+    /// Returns `None` if the command is malformed.
+    pub(super) fn restore_sale(&mut self, place: Place, sale: &LostSale) -> Option<Reply> {
+        let report = wire::record_payment(sale.payment.as_ref()?)?;
+        let Request::RecordPayment { payment: name, order: id, amount_idr, details } = &report else { return None };
+        let (id, details) = (*id, details.as_deref().cloned().unwrap_or_default());
+        let range = sale.serials.as_ref()?;
+        let (code, first, quantity) = (series_code(&range.series_code)?, range.first_number, range.quantity);
+        let Some(series) = self.series.get(&code) else { return Some(refused(place, "SERIES_UNKNOWN", vec![])) };
+        let (known, account) = (self.orders.get(&id), sale.account_id.as_str());
+        match known {
+            None if account.is_empty() => return Some(refused(place, "ORDER_UNKNOWN", vec![])),
+            Some(order) if !account.is_empty() && *order.account != *account => return Some(conflict(place)),
+            _ => {}
+        }
+        let recorded = self.repeated(name, id, &details);
+        if let Some(issued) = known.and_then(|order| order.issued.as_ref())
+            && (recorded.is_some() || issued.paid_by == *name || self.serials(id) == (code, first, quantity))
+        {
+            return Some(replay(issued.place, done(vec![])));
+        }
+        let price_idr = series.face_value_idr * i64::from(quantity);
+        let holders: Option<Vec<_>> =
+            (first..first.checked_add(quantity.into())?).map(|it| self.lost_holder((code, it))).collect();
+        let holders = holders.filter(|holders| holders.iter().flatten().all(|holder| *holder == id));
+        let fits = amount_idr - details.fee_idr == price_idr && recorded.is_none_or(|(_, payment)| payment.order == id);
+        let Some(holders) = holders.filter(|_| fits && self.has_begun_recovery()) else { return Some(conflict(place)) };
+
+        let is_payable = |order: &Order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired);
+        let can_have_them = known.is_none_or(|order| (order.series, order.quantity) == (code, quantity) && is_payable(order));
+        let lost_first = (can_have_them && holders.iter().all(Option::is_none)).then_some(first);
+        // A statement may have given the amount without its fee, or without naming the fee.
+        let pays = |it: &Payment| it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr));
+        let waiting = recorded.filter(|(name, payment)| lost_first.is_some() && pays(payment) && self.is_waiting(name));
+        match (recorded, waiting, known) {
+            // Its money has gone back, or is owed for another reason.
+            (Some((_, payment)), None, Some(_)) => return Some(replay(payment.recorded, done(vec![]))),
+            (None, _, Some(_)) if lost_first.is_none() && self.awaits_lease(id, price_idr) => {
+                return Some(refused(place, "LEASE_EXHAUSTED", vec![]));
+            }
+            _ => {}
+        }
+        let (is_new, waiting) =
+            (recorded.is_none(), waiting.map(|(name, payment)| (name.clone(), payment.amount_idr - price_idr)));
+        let mut steps = Vec::new();
+        if known.is_none() {
+            steps.push(self.place_as_expired(place, id, account.into(), code, quantity));
+        }
+        if let Some((name, fee_idr)) = waiting {
+            steps.extend(self.record_again(place, &name, fee_idr, lost_first));
+        } else if is_new {
+            let answer = self.record_new(place, name, id, *amount_idr, &details, lost_first);
+            steps.push((report.clone(), answer));
+        }
+        Some(executed(place, done(steps)))
+    }
+
+    /// Refused unless it issues the order.
+    pub(super) fn reapply_payment(&mut self, place: Place, id: &PaymentName) -> Reply {
+        let Some((name, payment)) = self.find_payment(id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        let is_early = self.recovery.open.is_some_and(|(since_index, _)| payment.recorded.log_index > since_index);
+        if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !self.is_waiting(name) {
+            return refused(place, "REFUND_UNKNOWN", vec![]);
+        }
+        // A notification may list a fee that the seller bears. Only the order shows that.
+        let is_price = self.orders.get(&payment.order).is_some_and(|order| order.amount_idr == payment.amount_idr);
+        let fee_idr = if is_price { 0 } else { payment.fee_idr };
+        let price_idr = payment.amount_idr - fee_idr;
+        if self.awaits_lease(payment.order, price_idr) {
+            return refused(place, "LEASE_EXHAUSTED", vec![]);
+        }
+        if self.payment_outcome(payment.order, price_idr, false) != PaymentOutcome::Applied {
+            return refused(place, "ORDER_NOT_ISSUED", vec![]);
+        }
+        let name = name.clone();
+        executed(place, done(self.record_again(place, &name, fee_idr, None).into()))
+    }
+
+    /// The order to which a receipt has given a serial, if any. `None` unless the ledger itself has
+    /// never issued the serial.
+    pub(super) fn lost_holder(&self, serial @ (code, number): Serial) -> Option<Option<OrderId>> {
+        let series = &self.series[&code];
+        let is_unissued = series.is_in_gap(number) || (series.next_number()..series.end_number()).contains(&number);
+        let on_document = self.recovery.documents.get(&serial).map(|(order, _)| order);
+        is_unissued.then(|| self.recovery.restored.get(&serial).or(on_document).copied())
+    }
+
+    /// Whether the payment issued nothing, and all of its money is still here.
+    fn is_waiting(&self, name: &PaymentName) -> bool {
+        let payment = &self.payments[name];
+        payment.outcome != PaymentOutcome::Applied
+            && payment.reversals.is_empty()
+            && self.refunds.get(name).is_some_and(|refund| refund.settled.is_none())
+    }
+
+    fn place_as_expired(
+        &mut self,
+        place: Place,
+        id: OrderId,
+        account: Text,
+        series: SeriesCode,
+        quantity: u32,
+    ) -> (Request, Answer) {
+        let answer = self.add_order(place, id, &account, series, quantity, 0);
+        self.leave_state(id, OrderState::Expired, place);
+        self.totals.orders_expired += 1;
+        (Request::PlaceOrder { order: id, account, series, quantity }, answer)
+    }
+
+    /// Undoes the record of a payment as a refund due, and records the payment again.
+    fn record_again(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        fee_idr: i64,
+        lost_first: Option<u64>,
+    ) -> [(Request, Answer); 2] {
+        let payment = &self.payments[name];
+        let Payment { order, amount_idr, recorded: entry, .. } = *payment;
+        let details = PaymentDetails { fee_idr, other_ids: payment.aliases.clone(), exclusive_id: None };
+        let reason = Text::from(REASON);
+        let corrected = self.correct_entry(place, name, entry, &reason).answer;
+        let recorded = self.record_new(place, name, order, amount_idr, &details, lost_first);
+        [
+            (Request::CorrectEntry { payment: name.clone(), entry, reason }, corrected),
+            (Request::RecordPayment { payment: name.clone(), order, amount_idr, details: details.stated() }, recorded),
+        ]
+    }
+
+    /// Gives back to an order the serials that a lost history issued to it.
+    pub(in crate::model) fn restore_serials(&mut self, id: OrderId, code: SeriesCode, first: u64, quantity: u32) {
+        let numbers = first..first + u64::from(quantity);
+        let series = self.series.get_mut(&code).expect("looked up by the caller");
+        series.seal_if_reached(numbers.end - 1);
+        series.recovery.restored += u64::from(quantity);
+        series.issued += u64::from(quantity);
+        self.recovery.restored.extend(numbers.map(|number| ((code, number), id)));
+    }
+}

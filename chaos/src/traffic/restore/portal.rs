@@ -1,0 +1,123 @@
+//! The portals' and the provider's own records, from which they repeat what a restore has lost.
+
+use std::collections::BTreeMap;
+
+use crate::history::{
+    OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Read, ReadAnswer, Request, Text, WriteAnswer, Written,
+};
+use crate::util::hash::{Map, Set};
+
+/// A refund that the clerk paid out.
+#[derive(Debug, Clone)]
+pub(super) struct Payout {
+    pub(super) payment: PaymentName,
+    pub(super) amount_idr: i64,
+    pub(super) reference: Text,
+}
+
+#[derive(Default)]
+pub(super) struct Journal {
+    accounts: Map<OrderId, Text>,
+    /// The payments that were reported for each order, whatever the response.
+    reported: Map<OrderId, Set<PaymentName>>,
+    /// The writes that the old cluster acknowledged, and the redemption of each of its receipts.
+    old: Vec<(u64, Request)>,
+    /// The payments that either cluster acknowledged.
+    pub(super) accepted: Set<PaymentName>,
+    /// The payments that the old cluster applied.
+    applied: Set<PaymentName>,
+    /// The new cluster's payments for unknown orders with their price, and the price of its orders.
+    early: Vec<(PaymentName, OrderId, i64)>,
+    prices: Map<OrderId, i64>,
+    pub(super) payouts: Vec<Payout>,
+}
+
+impl Journal {
+    pub(super) fn note_request(&mut self, request: &Request) {
+        match request {
+            Request::PlaceOrder { order, account, .. } => _ = self.accounts.insert(*order, account.clone()),
+            Request::RecordPayment { payment, order, .. } => {
+                self.reported.entry(*order).or_default().insert(payment.clone());
+            }
+            _ => {}
+        }
+    }
+
+    /// `receipt` is the recovery receipt that came with the response.
+    pub(super) fn note_old_response(&mut self, request: &Request, outcome: &Outcome, receipt: Option<Text>) {
+        let (place, order, stamping) = match (request, outcome) {
+            (_, Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. })) if seen.state == OrderState::Issued => {
+                (seen.settled.unwrap_or_default(), seen.order, None)
+            }
+            (_, Outcome::Written(Written { receipt, answer })) => {
+                self.old.push((receipt.place.log_index, request.clone()));
+                match (request, answer) {
+                    (Request::StampDocument { order, document }, WriteAnswer::Stamped { series, number, .. }) => {
+                        (receipt.place, *order, Some(Box::new((*document, *series, *number))))
+                    }
+                    (Request::RecordPayment { payment, order, .. }, _) => {
+                        self.accepted.insert(payment.clone());
+                        self.applied
+                            .extend((answer.payment_outcome() == Some(PaymentOutcome::Applied)).then(|| payment.clone()));
+                        (receipt.place, *order, None)
+                    }
+                    _ => return,
+                }
+            }
+            _ => return,
+        };
+        if let Some((receipt, account)) = receipt.zip(self.accounts.get(&order).cloned()) {
+            self.old.push((place.log_index, Request::RedeemReceipt { order, stamping, account, receipt }));
+        }
+    }
+
+    pub(super) fn note_new_response(&mut self, request: &Request, outcome: &Outcome) {
+        let Outcome::Written(Written { answer, .. }) = outcome else { return };
+        match (request, answer) {
+            (Request::PlaceOrder { order, .. }, WriteAnswer::Placed { amount_idr, .. }) => {
+                self.prices.insert(*order, *amount_idr);
+            }
+            (Request::RecordPayment { payment, order, amount_idr, .. }, _) => {
+                self.accepted.insert(payment.clone());
+                let is_early = answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown);
+                self.early.extend(is_early.then(|| (payment.clone(), *order, *amount_idr)));
+            }
+            _ => {}
+        }
+    }
+
+    /// The requests after `kept_through`, each once and in their order, by the order that they
+    /// concern. Settlements are under `None`.
+    pub(super) fn lost(&self, kept_through: u64) -> BTreeMap<Option<OrderId>, Vec<Request>> {
+        let mut lost: BTreeMap<_, Vec<Request>> = BTreeMap::new();
+        for (_, request) in self.old.iter().filter(|(index, _)| *index > kept_through) {
+            let order = match request {
+                Request::PlaceOrder { order, .. }
+                | Request::RecordPayment { order, .. }
+                | Request::CancelOrder { order }
+                | Request::VoidOrder { order }
+                | Request::StampDocument { order, .. }
+                | Request::RedeemReceipt { order, .. } => Some(*order),
+                Request::SettleRefund { .. } => None,
+                _ => continue,
+            };
+            let requests = lost.entry(order).or_default();
+            if !requests.contains(request) {
+                requests.push(request.clone());
+            }
+        }
+        lost
+    }
+
+    /// Whether this is the order's only payment, and has its price. Reconciliation leaves others to
+    /// an operator.
+    pub(super) fn is_plain(&self, payment: &PaymentName, order: OrderId) -> bool {
+        self.applied.contains(payment) && self.reported.get(&order).is_some_and(|payments| payments.len() == 1)
+    }
+
+    /// The payments that arrived ahead of an order with their price.
+    pub(super) fn early_payments(&self) -> Vec<(PaymentName, OrderId)> {
+        let is_placed = |(_, order, amount_idr): &&(PaymentName, OrderId, i64)| self.prices.get(order) == Some(amount_idr);
+        self.early.iter().filter(is_placed).map(|(payment, order, _)| (payment.clone(), *order)).collect()
+    }
+}

@@ -1,0 +1,219 @@
+//! The clients' part of a recovery, and the files that its commands read.
+//!
+//! The steps for one lost order run one after the other, in an order that the seed chooses. So a
+//! receipt comes before or after a further stamping, and a payment before or after its order.
+
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::BufWriter;
+use std::path::Path;
+
+use anyhow::Context;
+use futures_util::{StreamExt, TryStreamExt};
+use rand::seq::SliceRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use tokio::time::{Instant, sleep};
+
+use super::{ClientRecords, Payout};
+use crate::client::{Gateway, SentCall, Transport};
+use crate::history::{Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request};
+use crate::limits;
+use crate::traffic::Workload;
+use crate::traffic::retry::RetryableCall;
+use crate::util::hash::Set;
+
+/// For one lost order in this many, the portal has kept no receipt.
+const WITHOUT_RECEIPTS_ONE_IN: u32 = 10;
+/// For one in this many, it hands them in before anything else.
+const RECEIPTS_FIRST_ONE_IN: u32 = 4;
+
+/// The lost requests about one order, and its choices.
+struct LostOrder {
+    requests: Vec<Request>,
+    random: ChaCha8Rng,
+    has_receipts_first: bool,
+}
+
+impl LostOrder {
+    fn new(order: OrderId, mut requests: Vec<Request>, seed: u64) -> Self {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        // The start of an order id is a time, and its end is from the seed.
+        random.set_stream(u64::from_le_bytes(*order.last_chunk().expect("an id has 16 bytes")));
+        if random.random_ratio(1, WITHOUT_RECEIPTS_ONE_IN) {
+            requests.retain(|request| !is_receipt(request));
+        }
+        Self { requests, has_receipts_first: random.random_ratio(1, RECEIPTS_FIRST_ONE_IN), random }
+    }
+
+    fn shuffled(&mut self, mut steps: Vec<Request>) -> Vec<Request> {
+        steps.shuffle(&mut self.random);
+        steps
+    }
+
+    /// Repeats what was lost, and goes on using the stamps that are on lost documents.
+    fn steps(mut self, market: &Workload, records: &ClientRecords) -> Vec<Request> {
+        let is_voided = self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
+        let mut steps = Vec::new();
+        for request in std::mem::take(&mut self.requests) {
+            let (is_chosen, document) = (self.random.random_ratio(1, 2), self.random.random());
+            match request {
+                Request::PlaceOrder { order, account, series, quantity } => {
+                    steps.push(Request::PlaceOrder { order, account, series: records.current_series(series), quantity });
+                }
+                // A lost payout needs its payment, so that of a voided order is always retried.
+                Request::RecordPayment { ref payment, order, details: None, .. }
+                    if is_chosen
+                        && !is_voided
+                        && payment.gateway == Gateway::Midtrans.name()
+                        && records.journal.lock().is_plain(payment, order) =>
+                {
+                    records.left_to_reconcile.lock().push(request);
+                }
+                Request::StampDocument { order, .. } => {
+                    steps.extend([Request::VoidOrder { order }, Request::StampDocument { order, document }]);
+                    steps.extend((is_chosen && self.random.random_ratio(1, 2)).then_some(request));
+                }
+                _ => steps.extend(verification(market, &request).into_iter().chain([request])),
+            }
+        }
+        self.shuffled(steps)
+    }
+}
+
+const fn is_receipt(request: &Request) -> bool {
+    matches!(request, Request::RedeemReceipt { .. })
+}
+
+/// The verification of the document that a receipt is for.
+fn verification(market: &Workload, request: &Request) -> Option<Request> {
+    let Request::RedeemReceipt { stamping: Some(stamping), .. } = request else { return None };
+    let (document, series, number) = **stamping;
+    let code = market.codes.code(series, number).into();
+    Some(Request::VerifySerial { code, consistency: Consistency::Linearizable, document: Some(document) })
+}
+
+fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
+    market.records.as_ref().context("the scenario has no disaster")
+}
+
+fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<LostOrder> {
+    let lost = records.journal.lock().lost(kept_through);
+    lost.into_iter().filter_map(|(order, requests)| Some(LostOrder::new(order?, requests, seed))).collect()
+}
+
+async fn send(market: &Workload, session: u32, request: Request) -> anyhow::Result<Outcome> {
+    let (intended_ns, first_node) = (market.client.recorder().now_ns(), usize::try_from(session)?);
+    let way = Transport::Unary { deadline_on_wire: false };
+    let outcome =
+        market.until_known(RetryableCall { session, intended_ns, purpose: Purpose::Traffic, request, first_node, way });
+    outcome.await?.context("the restored cluster did not answer a portal")
+}
+
+/// Runs each sequence in a session of its own. A document is verified right after its receipt.
+async fn send_all(market: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Result<()> {
+    let run = |sequence: Vec<Request>| async move {
+        let session = market.provider.session();
+        for request in sequence {
+            let verify = verification(market, &request);
+            send(market, session, request).await?;
+            if let Some(verify) = verify {
+                send(market, session, verify).await?;
+            }
+        }
+        anyhow::Ok(())
+    };
+    futures_util::stream::iter(sequences).map(run).buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX).try_collect().await
+}
+
+/// Redeems the receipts of some lost orders. It works while the cluster holds traffic.
+///
+/// # Errors
+/// A call got no definite response.
+pub(crate) async fn redeem_receipts(market: &Workload, kept_through: u64, seed: u64) -> anyhow::Result<()> {
+    let receipts = |mut order: LostOrder| order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect());
+    let first = lost_orders(records(market)?, kept_through, seed).into_iter().filter(|order| order.has_receipts_first);
+    send_all(market, first.map(receipts).collect()).await
+}
+
+/// Repeats the lost requests, but for the payments that are left to reconciliation. The voids and
+/// the settlements among them must be refused, because the recovery is open.
+///
+/// # Errors
+/// A call got no definite response.
+pub(crate) async fn catch_up(market: &Workload, kept_through: u64, seed: u64) -> anyhow::Result<()> {
+    let records = records(market)?;
+    let orders = lost_orders(records, kept_through, seed);
+    send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect()).await?;
+    let settlements = records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
+    send_all(market, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
+    await_early_payments(market, records).await
+}
+
+/// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
+async fn await_early_payments(market: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
+    let (until, session) = (Instant::now() + limits::REAPPLY_DEADLINE, market.provider.session());
+    let (early, consistency) = (records.journal.lock().early_payments(), Consistency::Linearizable);
+    let read = |request| async move {
+        let outcome = send(market, session, request).await?;
+        anyhow::Ok(if let Outcome::Read(Read { answer, .. }) = outcome { answer } else { ReadAnswer::Absent })
+    };
+    for (payment, order) in early {
+        let is_waiting = |answer| matches!(answer, ReadAnswer::Payment(seen) if seen.outcome == PaymentOutcome::OrderUnknown);
+        let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
+        while Instant::now() < until
+            && is_waiting(read(Request::GetPayment { payment: payment.clone(), consistency }).await?)
+            && is_unpaid(read(Request::GetOrder { order, consistency }).await?)
+        {
+            sleep(limits::REFUND_INTERVAL).await;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the provider's statement of the charges whose notification a cluster has accepted. Until
+/// the guard is dropped, `stampede reconcile` may record those that [`catch_up`] left out.
+///
+/// # Errors
+/// The file or the history cannot be written.
+pub(crate) fn write_statement<'a>(market: &'a Workload, path: &Path, epoch_ms: u64) -> anyhow::Result<Vec<SentCall<'a>>> {
+    let records = records(market)?;
+    let accepted: Set<_> = records.journal.lock().accepted.iter().map(|name| name.payment_id.clone()).collect();
+    let write = |file| market.provider.statement.write_some(BufWriter::new(file), epoch_ms, |id| accepted.contains(id));
+    File::create(path).and_then(write).with_context(|| format!("writing {}", path.display()))?;
+    let left = std::mem::take(&mut *records.left_to_reconcile.lock());
+    market.left_unknown.lock().extend(left.clone());
+    let expect = |notice| market.client.expect_indirect(market.provider.session(), notice);
+    Ok(left.into_iter().map(expect).collect::<Result<_, _>>()?)
+}
+
+/// Writes the file of the clerk's payouts, unless there is none. Returns whether it did.
+///
+/// # Errors
+/// The file cannot be written.
+pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
+    let (mut text, mut listed) = ("payment,amount,reference,status\n".to_owned(), Set::default());
+    for Payout { payment, amount_idr, reference } in &records(market)?.journal.lock().payouts {
+        // The command would refuse the whole file for a second payout, which V29 reports.
+        if listed.insert(payment.clone()) {
+            writeln!(text, "{}/{},{amount_idr},{reference},success", payment.gateway, payment.payment_id)?;
+        }
+    }
+    if !listed.is_empty() {
+        std::fs::write(path, text).with_context(|| format!("writing {}", path.display()))?;
+    }
+    Ok(!listed.is_empty())
+}
+
+/// Once the recovery has finished, repeats the lost voids and verifies the lost documents again.
+///
+/// # Errors
+/// A call got no definite response.
+pub(crate) async fn close_recovery(market: &Workload, kept_through: u64) -> anyhow::Result<()> {
+    let last_step = |request: Request| match request {
+        Request::VoidOrder { .. } => Some(request),
+        _ => verification(market, &request),
+    };
+    let lost = records(market)?.journal.lock().lost(kept_through);
+    send_all(market, lost.into_values().map(|requests| requests.into_iter().filter_map(last_step).collect()).collect()).await
+}
