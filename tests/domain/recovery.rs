@@ -203,6 +203,13 @@ fn receipt_names_the_fee_that_a_statement_did_not() {
 }
 
 #[test]
+fn receipt_issues_an_order_that_was_placed_again_in_another_series() {
+    let mut story = Story::sold().restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
+    story.all([open("B24", 0, 9), pay("p2", 2, 20_000), place(2, "ani", "B24", 2), sale(2, 3, 2), stamping(2, 3, 1)]);
+    assert_eq!((story.document_of(3), story.run(stamp_document(2, 2))), (Some(1), stamped("B24", 1)));
+}
+
+#[test]
 fn lost_stamping_uses_a_stamp_of_an_order_that_was_sold_again() {
     let mut story = restored();
     story.all([place(2, "ani", "A24", 2), pay("p2", 2, 20_000), sale(2, 3, 2), stamping(2, 3, 1)]);

@@ -57,8 +57,13 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Re
     }
     let recorded = match found {
         None => record(&mut draft, step, &report, serials, &mut effects)?,
-        Some(payment) if serials.is_some() && is_waiting(view, &payment)? && pays(&payment, sale, price) => {
-            record_again(&mut draft, step, &payment, payment.amount.minus(price), serials, &mut effects)?
+        Some(payment) if is_payable && is_waiting(view, &payment)? && pays(&payment, sale, price) => {
+            let recorded = record_again(&mut draft, step, &payment, payment.amount.minus(price), serials, &mut effects)?;
+            // Only an order on other terms can stay unissued. Its refund is then left as it is.
+            if recorded.is_ok() && !is_issue(&effects) {
+                return Ok(Decision::replayed(payment.recorded, done()));
+            }
+            recorded
         }
         // Its money has gone back, or is owed for another reason.
         Some(payment) if is_known => return Ok(Decision::replayed(payment.recorded, done())),
