@@ -698,6 +698,32 @@ groups:
           summary: 'Cluster {{ $labels.cluster }} has refunds due for more than a day'
           description: 'The oldest refund has been due for {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeRefundsOverdue.md
+      - alert: StampedeTrafficHeld
+        expr: max by (cluster, job) (stampede_traffic_held) > 0 unless max by (cluster, job) (stampede_rehearsal) > 0
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} still holds traffic after a restore'
+          description: 'stampede_traffic_held has been {{ $value }} for an hour. Orders, payments and stampings are refused.'
+          runbook_url: runbooks/StampedeTrafficHeld.md
+      - alert: StampedeRecoveryOpen
+        expr: max by (cluster, job) (stampede_recovery_open) > 0 unless max by (cluster, job) (stampede_rehearsal) > 0
+        for: 12h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The recovery of cluster {{ $labels.cluster }} is not finished'
+          description: 'stampede_recovery_open has been {{ $value }} for 12 hours. Refunds and voids are held.'
+          runbook_url: runbooks/StampedeRecoveryOpen.md
+      - alert: StampedeReceiptConflict
+        expr: sum by (cluster, job) (increase(stampede_receipt_conflicts_total[30m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The ledger of cluster {{ $labels.cluster }} contradicts a genuine receipt'
+          description: '{{ $value | humanize }} receipts in 30 minutes named a serial that the ledger has elsewhere, or lacks without a restore.'
+          runbook_url: runbooks/StampedeReceiptConflict.md
       - alert: StampedeStockLow
         expr: cluster:stampede_stock:days_left < 7
         for: 15m

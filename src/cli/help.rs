@@ -24,15 +24,20 @@ const CONNECTION: &[&str] = &["server", "admin", "context", "tls_dir", "api_key_
 
 /// Ids of global options, and the commands on which they have no effect. A command stands for its
 /// subcommands too.
-const UNUSED_OPTIONS: [(&[&str], &[&str]); 7] = [
-    (CONNECTION, &["node", "demo", "config", "generate", "version", "recover", "repair", "cert", "audit verify"]),
+const UNUSED_OPTIONS: [(&[&str], &[&str]); 9] = [
+    (CONNECTION, &["node", "demo", "config", "generate", "version", "repair", "cert", "audit verify"]),
+    (CONNECTION, &["recover compare", "recover plan", "recover apply"]),
+    (&["server"], &["recover status", "recover resume"]),
     (
         CONNECTION,
         &["backup list", "backup verify", "backup prune", "backup restore", "context use", "context list", "context delete"],
     ),
     (&["context", "timeout"], &["context"]),
     (&["output"], &["node", "demo", "config", "generate", "events"]),
-    (&["admin"], &["order place", "order pay", "order get", "order cancel", "payment get", "stamp", "webhook"]),
+    (
+        &["admin"],
+        &["order place", "order pay", "order get", "order cancel", "payment get", "stamp", "webhook", "recover receipts"],
+    ),
     (
         &["server"],
         &["init", "status", "health", "leader", "drain", "undrain", "member", "upgrade", "top", "check", "log-level", "debug"],

@@ -125,7 +125,7 @@ enum Command {
     /// Create, list, verify, prune and restore backups, in a folder or in S3
     #[command(subcommand)]
     Backup(backup::BackupCommand),
-    /// Make a new cluster from stopped nodes, after a lost majority or a fork
+    /// Make a new cluster from stopped nodes, after a lost majority or a fork, and complete a restore
     #[command(subcommand)]
     Recover(backup::recover::RecoverCommand),
     /// Check the consistency of a running cluster
@@ -169,7 +169,10 @@ impl Command {
     /// A damaged file of contexts must not stop a node, or a command that calls none.
     const fn uses_context(&self) -> bool {
         use Command::{Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Version};
-        !matches!(self, Node(_) | Demo(_) | Recover(_) | Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
+        if let Recover(command) = self {
+            return matches!(command, backup::recover::RecoverCommand::AfterRestore(_));
+        }
+        !matches!(self, Node(_) | Demo(_) | Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
     }
 }
 

@@ -15,20 +15,8 @@ const AMOUNT: Column = &["amount", "amountidr", "amountrp", "nominal", "nominalr
 const REFERENCE: Column = &["reference", "referenceno", "referencenumber", "referensi", "noreferensi", "noref"];
 const STATUS: Column = &["status"];
 const PAID: [&str; 7] = ["completed", "success", "successful", "succeeded", "paid", "berhasil", "sukses"];
-const NOT_PAID: [&str; 12] = [
-    "failed",
-    "rejected",
-    "cancelled",
-    "canceled",
-    "reversed",
-    "pending",
-    "queued",
-    "processing",
-    "gagal",
-    "ditolak",
-    "dibatalkan",
-    "diproses",
-];
+const FAILED: [&str; 8] = ["failed", "rejected", "cancelled", "canceled", "reversed", "gagal", "ditolak", "dibatalkan"];
+const PENDING: [&str; 4] = ["pending", "queued", "processing", "diproses"];
 
 #[derive(Debug, PartialEq)]
 pub(crate) struct Payout {
@@ -36,6 +24,8 @@ pub(crate) struct Payout {
     pub(crate) row: u64,
     pub(crate) request: SettleRefundRequest,
     pub(crate) is_paid: bool,
+    /// It is not paid yet, but may still be.
+    pub(crate) is_pending: bool,
 }
 
 impl Payout {
@@ -82,7 +72,8 @@ fn payout(table: &Table) -> Result<Payout, String> {
         return Err(table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`"));
     }
     let status = table.word(STATUS)?;
-    let is_paid = !NOT_PAID.contains(&status.as_str());
+    let is_pending = PENDING.contains(&status.as_str());
+    let is_paid = !is_pending && !FAILED.contains(&status.as_str());
     if is_paid && table.has(STATUS) && !PAID.contains(&status.as_str()) {
         return Err(table.bad(STATUS, "is unknown: write success or failed"));
     }
@@ -94,7 +85,7 @@ fn payout(table: &Table) -> Result<Payout, String> {
         SettlementReference::new(reference).map_err(|limit| table.bad(REFERENCE, limit))?;
     }
     let request = SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.to_owned() };
-    Ok(Payout { row: table.row, request, is_paid })
+    Ok(Payout { row: table.row, request, is_paid, is_pending })
 }
 
 #[cfg(test)]
@@ -124,7 +115,7 @@ mod tests {
             ("\u{feff}Reference,Amount,Payment\r\n'007,\"IDR 1,020,000.00\", midtrans/p-1 \r\n,,\r\n,\"1,020,000\",\r\n".as_bytes(), 2),
             (b"sep=;\nLaporan transfer\n\nNama;Gateway;ID Pembayaran;Nominal (Rp);No. Referensi;Status\n\nRen\xe9;Midtrans;p-1;Rp 1.020.000,00;007;BERHASIL\nTotal;;;1.020.000;1;\n", 6),
         ] {
-            assert_eq!(read_bytes(saved).unwrap(), [Payout { row, request: wanted.clone(), is_paid: true }]);
+            assert_eq!(read_bytes(saved).unwrap(), [Payout { row, request: wanted.clone(), is_paid: true, is_pending: false }]);
         }
     }
 

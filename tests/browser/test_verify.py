@@ -34,6 +34,7 @@ class Shop:
 def shop(new_cluster: Callable[..., Cluster]) -> Shop:
     cluster = new_cluster().init().open_series()
     backups = str(cluster.folder / "backups")
+    _, (unconfirmed,) = cluster.sell()
     cluster.run("backup", "create", backups)
     order, (stamped, issued) = cluster.sell(2)
     cluster.stamp(order, hashlib.sha256(DOCUMENT).hexdigest())
@@ -47,6 +48,7 @@ def shop(new_cluster: Callable[..., Cluster]) -> Shop:
     restored = new_cluster()
     restored.run("backup", "restore", backups, "--config", str(restored.config(1)))
     urls["gap"] = restored.init().url("client", f"/verify/{issued}")
+    urls["unconfirmed"] = restored.url("client", f"/verify/{unconfirmed}")
     return Shop(cluster, order, stamped, urls)
 
 
@@ -72,6 +74,7 @@ def expect_verdict(page: Page, title: str) -> None:
         ("voided", "Meterai dibatalkan", "Void stamp"),
         ("unknown", "Belum diterbitkan", "Not issued"),
         ("gap", "Tidak dapat dipastikan", "Cannot be confirmed"),
+        ("unconfirmed", "Asli, tetapi penggunaannya tidak dapat dipastikan", "Genuine, but its use cannot be confirmed"),
         ("test", "Meterai uji coba", "Test stamp"),
         ("forged", "Kode palsu", "Forged code"),
         ("mistyped", "Kode salah ketik", "The code is mistyped"),

@@ -10,6 +10,7 @@ use super::Steps;
 use super::compare::{self, CompareArgs};
 use super::loss::{self, FloorArgs};
 use crate::cli::help::examples;
+use crate::cli::ledger::recovery;
 use crate::cli::output::{self, Format, Record, note};
 use crate::cli::{ConfigArgs, Global, configuration};
 use crate::operations::exit::{Code, Failure};
@@ -33,6 +34,8 @@ pub(crate) enum RecoverCommand {
     /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
     /// series is sealed unless it has a --floor. If the command is interrupted, run it again.
     Apply(ApplyArgs),
+    #[command(flatten)]
+    AfterRestore(recovery::AfterRestoreCommand),
 }
 
 #[derive(Debug, Args)]
@@ -64,6 +67,7 @@ pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), 
         RecoverCommand::Compare(args) => compare::run(global.output, &args).await,
         RecoverCommand::Plan(args) => plan(global.output, &args).await,
         RecoverCommand::Apply(args) => apply(global.output, &args).await,
+        RecoverCommand::AfterRestore(command) => recovery::run(global, command).await,
     }
 }
 

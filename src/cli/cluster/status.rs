@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 use crate::cli::Global;
 use crate::cli::connection::resolve::recognize;
 use crate::cli::connection::{Call, Servers};
+use crate::cli::ledger::recovery;
 use crate::cli::output::{self, Record, note, short_name};
 use crate::cli::values;
 use crate::clock;
@@ -55,6 +56,10 @@ impl ClusterPoll {
         }
         for problem in diagnosis::distinct_problems(&self.statuses) {
             note!("warning: {}; {}", problem.description, problem.next_step);
+        }
+        let newest = self.statuses.iter().max_by_key(|status| status.applied_index);
+        if let Some(remark) = newest.and_then(|status| recovery::remark(status.recovery.as_ref()?)) {
+            note!("warning: {remark}");
         }
         for line in self.statuses.iter().flat_map(|status| repair_notes(status, clock::unix_ms())) {
             note!("{line}");

@@ -48,8 +48,26 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("POSITION_AHEAD" | "POSITION_GONE", _) => {
             (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
         }
-        _ => about_money(reason, status),
+        _ => after_restore(reason).unwrap_or_else(|| about_money(reason, status)),
     }
+}
+
+/// Advice on the refusals of a restored cluster, and of serial leases.
+pub(super) fn after_restore(reason: &str) -> Option<(Code, &'static str)> {
+    Some(match reason {
+        "TRAFFIC_HELD" => (Code::TimedOut, "repeat the command after an operator has run `stampede recover resume`"),
+        "LEASE_EXHAUSTED" => (Code::TimedOut, "the leader cannot reach its backup target: see `stampede health`, then retry"),
+        "REHEARSAL" => (Code::RefusedForSafety, "send this to the real cluster: check --server and --admin"),
+        "RECOVERY_OPEN" => (
+            Code::RefusedForSafety,
+            "pay nothing out, and repeat the command after `stampede recover finish`: see `stampede recover status`",
+        ),
+        "NOT_RESTORED" => (Code::RefusedForSafety, "check --admin; a refund is settled with `stampede refund settle`"),
+        "NEW_KEY_REQUIRED" => (Code::RefusedForSafety, "rotate the serial key first: see docs/operate/serial-key.md"),
+        "NO_REPLACEMENT" => (Code::Failed, "open a series of the same face value: `stampede recover status` has the command"),
+        "RECEIPT_CONFLICT" => (Code::Failed, "keep the receipt, and follow the runbook of the alert StampedeReceiptConflict"),
+        _ => return None,
+    })
 }
 
 /// Advice on payments, refunds and orders, and on any other reason.

@@ -24,6 +24,8 @@ clients!(
     admin::lease_service_client::LeaseServiceClient<Channel>,
     admin::member_service_client::MemberServiceClient<Channel>,
     admin::payment_service_client::PaymentServiceClient<Channel>,
+    admin::recovery_service_client::RecoveryServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,
     v1::issuance_service_client::IssuanceServiceClient<Channel>,
+    v1::receipt_service_client::ReceiptServiceClient<Channel>,
 );

@@ -18,7 +18,7 @@ use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Request, Response, Status};
 use tonic_types::StatusExt;
 
-use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice};
+use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice, after_restore};
 use self::clients::Client;
 use self::credentials::Credentials;
 use crate::domain::Refusal;
@@ -103,6 +103,8 @@ enum Effect {
 struct Attempts {
     may_have_happened: bool,
     last_error: Option<String>,
+    /// The next step for `last_error`, if another node or a longer timeout would not help.
+    last_advice: Option<&'static str>,
     /// Every server in the last round returned `UNIMPLEMENTED`.
     is_unimplemented: bool,
     /// Servers of the last round that accepted no connection, and why.
@@ -114,6 +116,7 @@ impl Attempts {
         // A bare timeout must not overwrite a reason that a server gave.
         if self.last_error.is_none() || !is_bare_timeout(status) {
             self.last_error = Some(format!("{address}: {}", message_of(status)));
+            self.last_advice = after_restore(&reason_of(status)).map(|(_, next)| next);
         }
         self.is_unimplemented &= status.code() == GrpcCode::Unimplemented;
     }
@@ -212,10 +215,12 @@ impl Servers {
             Code::TimedOut => Failure::new(
                 code,
                 format!("{}: not done within {within}; last response from {last}", call.action),
-                format!(
-                    "find the leader with `stampede status` and retry with its address in {}, or increase --timeout",
-                    self.flag
-                ),
+                attempts.last_advice.map(str::to_owned).unwrap_or_else(|| {
+                    let flag = self.flag;
+                    format!(
+                        "find the leader with `stampede status` and retry with its address in {flag}, or increase --timeout"
+                    )
+                }),
             ),
             _ => {
                 let each: Vec<String> =

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use serde_json::json;
 use tonic::{Response, Status};
 
-use super::payment;
+use super::{payment, recovery};
 use crate::cli::Global;
 use crate::cli::connection::{Attempt, Call, Servers};
 use crate::cli::output::pages::{self, Page, Printed, page_size};
@@ -129,12 +129,13 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         account_id: args.account.unwrap_or_default(),
         order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
     };
-    let mut list = List::new(global, "listing payments");
+    let (mut list, mut is_any_due) = (List::new(global, "listing payments"), false);
     let page = async |page_token| {
         request.page_token = page_token;
         let page =
             list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
         list.mark = page.mark;
+        is_any_due |= page.payments.iter().flat_map(|payment| &payment.refund).any(|refund| refund.settled.is_none());
         // A node of an earlier release ignores this filter.
         let wanted =
             page.payments.into_iter().filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
@@ -143,6 +144,9 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payment", printed.as_ref());
+    if is_any_due {
+        recovery::warn_if_refunds_are_held(global).await;
+    }
     Ok(())
 }
 

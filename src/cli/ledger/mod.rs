@@ -5,6 +5,7 @@ pub(super) mod list;
 pub(super) mod order;
 pub(super) mod payment;
 pub(super) mod reconcile;
+pub(super) mod recovery;
 pub(super) mod refund;
 pub(super) mod report;
 pub(super) mod serial_key;
@@ -14,7 +15,7 @@ pub(super) mod stamp;
 pub(super) mod void;
 pub(super) mod webhook;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::output::Record;
 use crate::proto::v1::Receipt;
@@ -29,4 +30,9 @@ fn describe_receipt(receipt: Option<Receipt>) -> Record {
         ("replayed", json!(receipt.replayed)),
         ("term", json!(receipt.term)),
     ]
+}
+
+/// Returns the field with which `recover receipts` puts a sale or a stamping back.
+fn describe_recovery_receipt(text: String) -> (&'static str, Value) {
+    ("recovery_receipt", json!(Some(text).filter(|text| !text.is_empty())))
 }

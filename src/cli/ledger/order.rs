@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use uuid::Uuid;
 
-use super::{describe_receipt, list, payment, void};
+use super::{describe_receipt, describe_recovery_receipt, list, payment, void};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
@@ -200,6 +200,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     ];
     record.extend(describe_serials(recorded.serials));
     record.extend(describe_receipt(recorded.receipt));
+    record.push(describe_recovery_receipt(recorded.recovery_receipt));
     Ok(record)
 }
 
@@ -266,7 +267,12 @@ async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
 fn show(format: Format, found: GetOrderResponse) {
     let mut record = describe(found.order.unwrap_or_default());
     let mut payments: Vec<_> = found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
+    let recovery = [("unconfirmed", json!(found.unconfirmed)), describe_recovery_receipt(found.recovery_receipt)];
+    if found.unconfirmed {
+        note!("this order was sold before a restore, so its unused stamps get new codes when they are used");
+    }
     if format == Format::Table {
+        record.extend(recovery);
         output::print_record(format, record);
         if !payments.is_empty() {
             payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
@@ -281,6 +287,7 @@ fn show(format: Format, found: GetOrderResponse) {
     let names = || payments.iter().map(|payment| payment[0].1.clone()).collect();
     record.push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
     record.push(("has_more_payments", json!(found.has_more_payments)));
+    record.extend(recovery);
     output::print_record(format, record);
 }
 

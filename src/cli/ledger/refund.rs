@@ -11,6 +11,7 @@ use serde_json::json;
 use super::describe_receipt;
 use super::list::each_payment;
 use super::payment::{PaymentArgs, reason};
+use super::recovery::{WHY_HELD, has_reason};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
@@ -21,8 +22,10 @@ use crate::input::typed;
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
 use crate::proto::admin::{
-    ListPaymentsRequest, ListRefundsDueRequest, PaymentState, SettleRefundRequest, SettleRefundResponse,
+    ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse, PaymentState,
+    SettleRefundRequest, SettleRefundResponse,
 };
 use crate::proto::v1::{PaymentName, Refund};
 use crate::reconciliation::payouts::{self, Payout};
@@ -62,6 +65,9 @@ pub(crate) struct ListArgs {
     /// Maximum number of refunds; unlimited by default
     #[arg(long, value_name = "COUNT", value_parser = typed::count::<u32>)]
     limit: Option<u32>,
+    /// List the refunds that are held after a restore instead. Do not pay these out
+    #[arg(long)]
+    held: bool,
 }
 
 #[derive(Debug, Args)]
@@ -115,22 +121,36 @@ async fn list(global: &Global, args: ListArgs) -> Result<(), Failure> {
             && (until == 0 || refund.due_at_ms < until)
     };
     let (limit, is_filtered) = (*limit, gateway.is_some() || account.is_some() || from > 0 || until > 0);
-    let (call, servers) = (Call::read("listing the refunds due"), global.admins());
-    let (mut left, mut sum) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64);
+    let (mut left, mut sum, mut withheld) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64, 0);
     let page = async |page_token| {
         let message = ListRefundsDueRequest { page_size: page_size(limit.filter(|_| !is_filtered)), page_token };
-        let mut page = servers.send(&call, Client::list_refunds_due, &message).await?;
+        let mut page = fetch_page(global, message, args.held).await?;
         page.refunds.retain(is_wanted);
         // Leave out the extra record that is fetched only to detect that there are more.
         sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
-        left = left.saturating_sub(page.refunds.len());
+        (left, withheld) = (left.saturating_sub(page.refunds.len()), page.refunds_held);
         let records = page.refunds.into_iter().map(|refund| describe(global.output, refund)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let Some(printed) = pages::print(global.output, &COLUMNS, limit, page).await? else { return Ok(()) };
     let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
-    note!("refunds due: {}, total {}{more}", printed.records, rupiah(sum));
+    note!("refunds {}: {}, total {}{more}", if args.held { "held" } else { "due" }, printed.records, rupiah(sum));
+    if withheld > 0 {
+        note!("warning: this leaves out {}, which --held lists. Refunds are held, {WHY_HELD}", counted(withheld, "refund"));
+    } else if args.held && printed.records > 0 {
+        note!("warning: do not pay these out. They are held, {WHY_HELD}");
+    }
     Ok(())
+}
+
+async fn fetch_page(global: &Global, message: ListRefundsDueRequest, is_held: bool) -> Result<ListRefundsDueResponse, Failure> {
+    let (call, servers) = (Call::read("listing the refunds due"), global.admins());
+    if !is_held {
+        return servers.send(&call, Client::list_refunds_due, &message).await;
+    }
+    let message = ListHeldRefundsRequest { page_size: message.page_size, page_token: message.page_token };
+    let page = servers.send(&call, RecoveryServiceClient::list_held_refunds, &message).await?;
+    Ok(ListRefundsDueResponse { refunds: page.refunds, next_page_token: page.next_page_token, ..Default::default() })
 }
 
 fn describe(format: Format, refund: Refund) -> Record {
@@ -166,6 +186,15 @@ async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
     Ok(())
 }
 
+fn interrupted(row: u64, failure: Failure) -> Failure {
+    let next = if has_reason(&failure, "RECOVERY_OPEN") {
+        "pay nothing more out, and give this file to `stampede recover finish --payouts`: see `stampede recover status`"
+    } else {
+        "rows from there on may be unsettled: run the command again, which is safe"
+    };
+    Failure::new(failure.code, format!("row {row}: {}", failure.message), next)
+}
+
 /// Goes on after a row that the ledger refuses, and stops when the cluster does not answer.
 async fn settle_file(global: &Global, file: &Path, is_at_gateway: bool) -> Result<(), Failure> {
     let unusable =
@@ -194,12 +223,7 @@ async fn settle_file(global: &Global, file: &Path, is_at_gateway: bool) -> Resul
                 ("refused", Some(failure.message))
             }
             Some(Err(failure)) => {
-                let message = format!("row {}: {}", payout.row, failure.message);
-                stopped = Some(Failure::new(
-                    failure.code,
-                    message,
-                    "rows from there on may be unsettled: run the command again, which is safe",
-                ));
+                stopped = Some(interrupted(payout.row, failure));
                 break;
             }
         };

@@ -60,5 +60,8 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
         "{} as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
         counted(total.payments, "payment")
     );
+    if total.refund_due > 0 {
+        super::recovery::warn_if_refunds_are_held(global).await;
+    }
     Ok(())
 }

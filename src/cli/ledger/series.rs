@@ -9,7 +9,7 @@ use super::describe_receipt;
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
-use crate::cli::output;
+use crate::cli::output::{self, note};
 use crate::cli::values;
 use crate::domain::FeatureLevel;
 use crate::input;
@@ -18,7 +18,7 @@ use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::member_service_client::MemberServiceClient;
-use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest};
+use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest, Series};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {
@@ -112,6 +112,11 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
     record.extend(describe_receipt(opened.receipt));
     output::print_record(global.output, record);
+    let is_sealed = |series: &Series| series.series_code == args.code && Stock::of(series).is_sealed;
+    if opened.receipt.is_some_and(|receipt| receipt.replayed) && fetch(global).await.is_ok_and(|all| all.iter().any(is_sealed))
+    {
+        note!("warning: series {} was sealed by a restore, and sells nothing: open one with a new code", args.code);
+    }
     Ok(())
 }
 
@@ -124,38 +129,72 @@ async fn require_floors(global: &Global) -> Result<(), Failure> {
     level.require(FeatureLevel::ONE).map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
 }
 
-async fn list(global: &Global) -> Result<(), Failure> {
+pub(super) async fn fetch(global: &Global) -> Result<Vec<Series>, Failure> {
     let call = Call::read("listing the series");
-    let listed = global.admins().send(&call, Client::list_series, &ListSeriesRequest {}).await?;
-    let rows = listed.series.into_iter().map(|series| {
+    Ok(global.admins().send(&call, Client::list_series, &ListSeriesRequest {}).await?.series)
+}
+
+/// The counts that follow from those of a series.
+pub(super) struct Stock {
+    skipped: u64,
+    pub(super) free: u64,
+    /// A gap reaches its end.
+    pub(super) is_sealed: bool,
+}
+
+impl Stock {
+    pub(super) fn of(series: &Series) -> Self {
         let skipped: u64 = series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
-        let taken = [series.issued, series.voided, skipped, series.reserved].into_iter().fold(0, u64::saturating_add);
-        let free = series.capacity.saturating_sub(taken);
-        vec![
-            ("series", json!(series.series_code)),
-            ("first_number", json!(series.first_number)),
-            ("capacity", json!(series.capacity)),
-            ("issued", json!(series.issued)),
-            ("voided", json!(series.voided)),
-            ("reserved", json!(series.reserved)),
-            ("free", json!(free)),
-            ("face_value_idr", json!(series.face_value_idr)),
-            ("payment_window_ms", json!(series.payment_window_ms)),
-            ("skipped", json!(skipped)),
-        ]
+        let parts = [series.issued, series.voided, skipped, series.replacements, series.reserved];
+        // A restored serial counts both as skipped and as issued or voided.
+        let taken = parts.into_iter().fold(0, u64::saturating_add).saturating_sub(series.restored);
+        let end = series.first_number.saturating_add(series.capacity);
+        Self {
+            skipped,
+            free: series.capacity.saturating_sub(taken),
+            is_sealed: series.gaps.iter().any(|gap| gap.end_number == end),
+        }
+    }
+}
+
+const COLUMNS: [&str; 14] = [
+    "series",
+    "first_number",
+    "capacity",
+    "issued",
+    "voided",
+    "reserved",
+    "free",
+    "face_value_idr",
+    "payment_window_ms",
+    "skipped",
+    "sealed",
+    "ceiling",
+    "replacements",
+    "restored",
+];
+
+async fn list(global: &Global) -> Result<(), Failure> {
+    let rows = fetch(global).await?.into_iter().map(|series| {
+        let stock = Stock::of(&series);
+        let values = [
+            json!(series.series_code),
+            json!(series.first_number),
+            json!(series.capacity),
+            json!(series.issued),
+            json!(series.voided),
+            json!(series.reserved),
+            json!(stock.free),
+            json!(series.face_value_idr),
+            json!(series.payment_window_ms),
+            json!(stock.skipped),
+            json!(stock.is_sealed),
+            json!((series.ceiling > 0).then_some(series.ceiling)),
+            json!(series.replacements),
+            json!(series.restored),
+        ];
+        COLUMNS.into_iter().zip(values).collect()
     });
-    let columns = [
-        "series",
-        "first_number",
-        "capacity",
-        "issued",
-        "voided",
-        "reserved",
-        "free",
-        "face_value_idr",
-        "payment_window_ms",
-        "skipped",
-    ];
-    output::print_records(global.output, &columns, rows.collect());
+    output::print_records(global.output, &COLUMNS, rows.collect());
     Ok(())
 }

@@ -14,7 +14,7 @@ use crate::cli::values;
 use crate::input::typed;
 use crate::operations::exit::Failure;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetPolicyRequest, Policy, SetPolicyRequest};
+use crate::proto::admin::{GetPolicyRequest, GetPolicyResponse, Policy, SetPolicyRequest};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingsCommand {
@@ -58,10 +58,12 @@ pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
     Ok(())
 }
 
-pub(crate) async fn get(global: &Global) -> Result<Policy, Failure> {
-    let call = Call::read("reading the policy");
-    let got = global.admins().send(&call, Client::get_policy, &GetPolicyRequest {}).await?;
-    Ok(got.policy.unwrap_or_default())
+pub(super) async fn fetch(global: &Global) -> Result<GetPolicyResponse, Failure> {
+    global.admins().send(&Call::read("reading the policy"), Client::get_policy, &GetPolicyRequest {}).await
+}
+
+async fn get(global: &Global) -> Result<Policy, Failure> {
+    Ok(fetch(global).await?.policy.unwrap_or_default())
 }
 
 async fn set(global: &Global, args: SetArgs) -> Result<output::Record, Failure> {

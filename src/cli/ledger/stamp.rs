@@ -4,15 +4,15 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args, Subcommand};
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use super::describe_receipt;
+use super::{describe_receipt, describe_recovery_receipt};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record, short_name};
+use crate::cli::output::{self, Format, Record, note, short_name};
 use crate::input;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -181,6 +181,7 @@ async fn apply(global: &Global, source: Source, document: Sha256Digest) -> Resul
         ("code", json!(stamped.code)),
     ];
     record.extend(describe_receipt(stamped.receipt));
+    record.push(describe_recovery_receipt(stamped.recovery_receipt));
     output::print_record(global.output, record);
     Ok(())
 }
@@ -217,7 +218,9 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
         ("series", json!(answer.series_code)),
         ("number", json!(answer.number)),
     ];
+    let unconfirmed = describe_unconfirmed(&answer);
     record.extend(describe(answer));
+    record.push(unconfirmed);
     output::print_record(global.output, record);
     Ok(())
 }
@@ -227,10 +230,9 @@ const MISTYPED: (&str, &str) = (
     "compare it with the printed code, and type it again",
 );
 const NEVER_ISSUED: &str = "the code is forged: this system never issued it";
-const IN_GAP: (&str, &str) = (
-    "the code is genuine, but its record was lost when the cluster was restored",
-    "compare the buyer's receipt with the gateway's statement; this number is never issued again",
-);
+const IN_GAP: (&str, &str) =
+    ("the code is genuine, but its record was lost when the cluster was restored, or it was replaced since", REDEEM);
+const REDEEM: &str = "ask the portal for its recovery receipt, and put it back with `stampede recover receipts`";
 const TEST_STAMP: (&str, &str) = ("the code is a test stamp from a drill, and is never valid", "buy a real stamp");
 const CHECK_THE_CODE: &str = "check the code character by character";
 
@@ -257,9 +259,18 @@ fn describe(answer: VerifySerialResponse) -> Record {
     ]
 }
 
+/// Also warns, because the status alone would say that the stamp is on no document.
+fn describe_unconfirmed(answer: &VerifySerialResponse) -> (&'static str, Value) {
+    if answer.unconfirmed {
+        note!("warning: this stamp was sold before a restore, and may be on a document that the ledger does not know");
+    }
+    ("unconfirmed", json!(answer.unconfirmed))
+}
+
 async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -> Result<(), Failure> {
     let answer = look_up(global, &code, document).await?;
     let (status, document_matches, mistyped) = (answer.status(), answer.document_matches, answer.mistyped);
+    let (is_unconfirmed, unconfirmed) = (answer.unconfirmed, describe_unconfirmed(&answer));
     let mut record = vec![("code", json!(spelling(&answer, &code)))];
     record.extend(describe(answer));
     // Scripts match on the status `forged`, but a person would take it for an accusation.
@@ -271,6 +282,7 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
     if document.is_some() {
         record.push(("document_matches", json!(document_matches)));
     }
+    record.push(unconfirmed);
     output::print_record(global.output, record);
     let (message, next) = match (status, document.is_some()) {
         (SerialStatus::Issued, false) | (SerialStatus::Stamped, false) => return Ok(()),
@@ -279,6 +291,9 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
             "the stamp is on another document",
             "check that this is exactly the file that was stamped: any edit changes its hash",
         ),
+        (SerialStatus::Issued, true) if is_unconfirmed => {
+            ("the stamp is genuine, but its use cannot be confirmed: a restore may have lost that record", REDEEM)
+        }
         (SerialStatus::Issued, true) => {
             ("the stamp is issued, but not on a document yet", "use the order's next stamp with `stampede stamp apply`")
         }

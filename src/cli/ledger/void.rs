@@ -11,10 +11,11 @@ use super::{describe_receipt, order, payment, settings};
 use crate::cli::Global;
 use crate::cli::connection::{self, Call};
 use crate::cli::output::{self, Record, date, rupiah};
+use crate::domain::recovery::Recovery;
 use crate::domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
 use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::Policy;
 use crate::proto::admin::payment_service_client::PaymentServiceClient;
+use crate::proto::admin::{Policy, RecoveryState};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{Order, OrderState, Payment, VoidOrderRequest};
 use crate::reconciliation::sums::withdrawn_idr;
@@ -43,12 +44,14 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     let (order, now) = (got.order.unwrap_or_default(), got.mark.unwrap_or_default().ledger_time_ms);
     // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
-        let policy = if args.seller_fault { None } else { Some(terms_of(&settings::get(global).await?)?) };
+        let in_force = if args.seller_fault { None } else { Some(settings::fetch(global).await?) };
+        let policy = in_force.as_ref().map(|it| terms_of(&it.policy.unwrap_or_default())).transpose()?;
         let paid = match order.paid_by.clone().filter(|_| order.stamped == 0) {
             Some(name) => payment::fetch(global, (name.gateway, name.payment_id)).await?,
             None => Payment::default(),
         };
-        let loss = VoidPreview::of(&order, &paid, policy.as_ref(), now).map_err(|refusal| {
+        let recovery = in_force.and_then(|it| it.recovery);
+        let loss = VoidPreview::of(&order, &paid, policy.as_ref(), recovery, now).map_err(|refusal| {
             let refused = errors::Failure::refused(refusal, None).status();
             connection::refusal(&call, &refused)
         })?;
@@ -111,11 +114,17 @@ struct VoidPreview {
 }
 
 impl VoidPreview {
-    /// `policy` is `None` for the seller's fault.
+    /// `policy` and `recovery` are `None` for the seller's fault.
     ///
     /// # Errors
     /// Returns the refusal that the ledger would give at `now_ms`.
-    fn of(order: &Order, paid: &Payment, policy: Option<&PolicyTerms>, now_ms: i64) -> Result<Self, Refusal> {
+    fn of(
+        order: &Order,
+        paid: &Payment,
+        policy: Option<&PolicyTerms>,
+        recovery: Option<RecoveryState>,
+        now_ms: i64,
+    ) -> Result<Self, Refusal> {
         let (Some(serials), OrderState::Issued) = (&order.serials, order.state()) else {
             return Err(Refusal::OrderNotIssued);
         };
@@ -123,8 +132,14 @@ impl VoidPreview {
             return Err(Refusal::OrderStamped);
         }
         let time = |ms: i64| LedgerTime(u64::try_from(ms).unwrap_or(0));
-        let issued_at = time(order.issued_at_ms);
-        if policy.is_some_and(|policy| !policy.allows_void(issued_at, time(now_ms))) {
+        let RecoveryState { open, void_delay_ms, finished_at_ms, .. } = recovery.unwrap_or_default();
+        if open {
+            return Err(Refusal::RecoveryOpen);
+        }
+        let recovery =
+            Recovery { void_delay_ms: void_delay_ms.unsigned_abs(), finished_at: time(finished_at_ms), ..Recovery::default() };
+        let window_start = recovery.void_window_start(time(order.issued_at_ms));
+        if policy.is_some_and(|policy| !policy.allows_void(window_start, time(now_ms))) {
             return Err(Refusal::VoidWindowClosed);
         }
         let price = Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0));
@@ -141,7 +156,7 @@ impl VoidPreview {
             series: serials.series_code.clone(),
             first_number: serials.first_number,
             stamps: serials.quantity,
-            until_ms: policy.map(|policy| issued_at.0.saturating_add(policy.void_window_ms())),
+            until_ms: policy.map(|policy| window_start.0.saturating_add(policy.void_window_ms())),
         })
     }
 
@@ -207,7 +222,7 @@ mod tests {
     #[test]
     fn preview_shows_refund_loss_and_serials() {
         let preview =
-            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
+            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), None, ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10 001 (midtrans/p-1)",
             "Rp7 501 (75 %)",
@@ -221,11 +236,19 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let of = |order: Order, at| VoidPreview::of(&order, &Payment::default(), Some(&policy()), at).unwrap_err();
+        let of = |order: Order, at| VoidPreview::of(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err();
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
         assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
         assert_eq!(of(issued(), ISSUED_AT_MS + HOUR_MS + 1), Refusal::VoidWindowClosed);
+    }
+
+    #[test]
+    fn recovery_suspends_a_void_and_extends_its_window() {
+        let of = |state, at| VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), Some(state), at).map(drop);
+        assert_eq!(of(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS), Err(Refusal::RecoveryOpen));
+        let finished = RecoveryState { void_delay_ms: 10, finished_at_ms: ISSUED_AT_MS + 50, ..RecoveryState::default() };
+        assert_eq!([10, 11].map(|late| of(finished, ISSUED_AT_MS + HOUR_MS + late)), [Ok(()), Err(Refusal::VoidWindowClosed)]);
     }
 
     #[test]

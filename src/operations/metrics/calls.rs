@@ -24,6 +24,11 @@ pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
         calls.stock_exhausted.get(),
     )?;
     page.counter(
+        "stampede_receipt_conflicts",
+        "Genuine recovery receipts that the ledger contradicts",
+        calls.receipt_conflicts.get(),
+    )?;
+    page.counter(
         "stampede_client_connections_turned_away",
         "Client connections closed on arrival because the connection limit was reached",
         calls.client_connections_turned_away.get(),

@@ -4,6 +4,8 @@ use std::fmt;
 
 use super::LedgerStats;
 use super::page::Page;
+use crate::domain::recovery::Recovery;
+use crate::transport::admin::recovery::unexplained_gaps;
 
 pub(super) fn encode(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
     let (totals, payments) = (&stats.totals, &stats.totals.payments);
@@ -43,7 +45,32 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         super::page::as_f64(totals.ledger_time.0) / 1e3,
     )?;
     page.counter("stampede_documents_stamped", "Stamps put on documents", totals.stampings)?;
+    encode_recovery(page, stats)?;
     encode_series(page, stats)
+}
+
+fn encode_recovery(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
+    let Recovery { open, terms, counts, .. } = &stats.totals.recovery;
+    page.gauge(
+        "stampede_recovery_open",
+        "1 from a restore until `recover finish`; refunds are held",
+        u64::from(open.is_some()),
+    )?;
+    page.gauge("stampede_traffic_held", "1 from a restore with --hold until `recover resume`", u64::from(terms.holds_traffic))?;
+    page.gauge("stampede_rehearsal", "1 if the cluster is the rehearsal of a restore", u64::from(terms.is_rehearsal))?;
+    page.gauge(
+        "stampede_restore_certain_loss_idr",
+        "Value of the stampings that receipts put back when their order had no unused stamp left",
+        counts.surplus_value.as_idr(),
+    )?;
+    page.gauges(
+        "stampede_restore_possible_loss_idr",
+        "Upper bound of the value of stamps that a lost history may have used or sold, by cause",
+        [
+            ([("cause", "unconfirmed_stamps")], counts.unconfirmed_value.as_idr()),
+            ([("cause", "gaps")], unexplained_gaps(&stats.series).1.as_idr()),
+        ],
+    )
 }
 
 fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {

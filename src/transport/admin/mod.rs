@@ -14,6 +14,7 @@ pub(crate) mod leases;
 pub mod members;
 pub mod pagination;
 mod payments;
+pub(crate) mod recovery;
 mod serial_keys;
 mod service;
 pub(super) mod status;

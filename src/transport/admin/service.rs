@@ -4,6 +4,7 @@ use futures_util::stream::{self, BoxStream};
 use tonic::{Request, Response, Status};
 
 use super::exports::{export, export_failure, export_of_drill, send_scan};
+use super::recovery::{self, Listed};
 use super::{Admin, audit_stream, status};
 use crate::consensus::{Consistency, TransferError};
 use crate::domain::{LedgerView, Outcome};
@@ -156,16 +157,17 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let in_force = |view: &RocksView| {
-                    let version = view.totals()?.policy_version;
+                    let totals = view.totals()?;
+                    let version = totals.policy_version;
                     let policy = view.policy(version)?;
                     if version > 0 && policy.is_none() {
                         return Err(corrupt("policies", format_args!("version {version} is in force and missing")));
                     }
-                    Ok(policy)
+                    Ok((policy, recovery::state(&totals)))
                 };
-                let (mark, policy) = self.handler.read(Consistency::Linearizable, within, in_force).await?;
+                let (mark, (policy, recovery)) = self.handler.read(Consistency::Linearizable, within, in_force).await?;
                 let policy = Some(wire::policy(policy.as_ref()));
-                Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy }))
+                Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy, recovery }))
             })
             .await
     }
@@ -191,23 +193,9 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ListRefundsDueRequest>,
     ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
-        self.calls
-            .list_refunds_due
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let size = validate::page_size(request.get_ref().page_size).map_err(Failure::from)?;
-                let after = validate::page_after(&request.get_ref().page_token).map_err(Failure::from)?;
-                // Read one extra record to learn whether there is another page.
-                let page = move |view: &RocksView| view.refunds_due(after, size + 1);
-                let (mark, mut due) = self.handler.read(Consistency::Linearizable, within, page).await?;
-                let is_last = due.len() <= size;
-                due.truncate(size);
-                let last = due.last().filter(|_| !is_last).map(|refund| refund.due.to_string());
-                let refunds = due.iter().map(wire::refund).collect();
-                let next_page_token = last.unwrap_or_default();
-                Ok(Response::new(admin::ListRefundsDueResponse { mark: Some(mark), refunds, next_page_token }))
-            })
-            .await
+        let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+        let page = self.refunds_page(Listed::Payable, (request.page_size, &request.page_token), within);
+        self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
     }
 
     async fn list_orders(

@@ -27,6 +27,7 @@ pub(crate) async fn status(
     let of_one_state = |view: &RocksView| Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?));
     let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
     let status = handler.node().status();
+    let recovery = state.as_ref().ok().and_then(|(_, (_, own, _))| super::recovery::state(own));
     // The other fields are useful even if the state cannot be read.
     let (applied, digest, audit_head, [totals, real_totals]) = match state {
         Ok((_, (meta, own, real))) => {
@@ -71,6 +72,7 @@ pub(crate) async fn status(
         level: status.level.0,
         drill_id: handler.drill().map_or(0, DrillId::get),
         real_totals: handler.drill().and(real_totals),
+        recovery,
         ..admin::GetStatusResponse::default()
     }
 }

@@ -36,7 +36,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let names = [notification.about.payment.clone(), by_hand];
         let look_up = move |view: &N::View| {
             let recorded = names.iter().flatten().find_map(|name| view.payment(name).transpose()).transpose()?;
-            Ok((recorded, view.order(ours)?.is_some()))
+            // A restore may have lost the order. The payment then waits until it is placed again.
+            Ok((recorded, view.order(ours)?.is_some() || view.totals()?.recovery.open.is_some()))
         };
         let (_, (recorded, exists)) =
             self.handler.read(Consistency::Linearizable, left(deadline), look_up).await.map_err(unavailable)?;

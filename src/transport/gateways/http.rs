@@ -52,7 +52,7 @@ use super::{
 };
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, DrillId, FeatureLevel, Role, Rupiah};
+use crate::domain::{self, Caller, Command, Credential, DrillId, FeatureLevel, Refusal, Role, Rupiah};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::connection::listener::Listener;
@@ -268,7 +268,10 @@ impl<N: LedgerNode> WebhookServer<N> {
             domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply, submitted.term),
             domain::Outcome::Refused(refusal) => {
                 let receipt = wire::receipt(reply.place, reply.replayed, submitted.term);
-                WebhookResponse::from_failure(Outcome::Conflict, Failure::refused(*refusal, Some(receipt)))
+                // These say nothing against the notification, so the gateway must send it again.
+                let is_not_now = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal);
+                let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
+                WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
             }
             _ => unexpected_reply(),
         }

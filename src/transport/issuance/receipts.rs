@@ -15,7 +15,7 @@ use crate::domain::{
 use crate::proto::v1;
 use crate::proto::v1::receipt_service_server::ReceiptService;
 use crate::storage::StorageError;
-use crate::transport::errors::Failure;
+use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{Handler, unexpected_reply};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::security::Rights;
@@ -140,6 +140,10 @@ impl<N: LedgerNode> Handler<N> {
         let receipt_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
         for reply in &submitted.replies {
             if let Outcome::Refused(refusal) = reply.outcome {
+                if refusal == Refusal::ReceiptConflict {
+                    let (order, log_index) = (&order_id, reply.place.log_index);
+                    tracing::error!(event = "receipt_conflict", order, log_index, "the ledger contradicts a genuine receipt");
+                }
                 return Err(Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id));
             }
         }
@@ -159,7 +163,13 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
         request: Request<v1::RedeemReceiptRequest>,
     ) -> Result<Response<v1::RedeemReceiptResponse>, Status> {
         let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
-        let redeemed = async { Ok(Response::new(self.handler.redeem(request.get_ref(), &rights, within).await?)) };
+        let redeemed = async {
+            let redeemed = self.handler.redeem(request.get_ref(), &rights, within).await;
+            if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {
+                self.calls.receipt_conflicts.add(1);
+            }
+            Ok(Response::new(redeemed?))
+        };
         self.calls.redeem_receipt.count(redeemed).await
     }
 }

@@ -44,6 +44,8 @@ macro_rules! methods {
             pub stock_exhausted: Counter,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
+            /// Genuine recovery receipts that the ledger contradicts.
+            pub(crate) receipt_conflicts: Counter,
             of_drills: OnceLock<Arc<Self>>,
         }
 
@@ -54,6 +56,7 @@ macro_rules! methods {
                     $( $( $field: MethodCalls::new($service, $method.name, $method.streams.label()), )* )*
                     stock_exhausted: Counter::default(),
                     client_connections_turned_away: Counter::default(),
+                    receipt_conflicts: Counter::default(),
                     of_drills: OnceLock::new(),
                 })
             }
@@ -136,6 +139,13 @@ methods! {
         pub reverse_payment: admin("ReversePayment", Roles(&[Gateway, Clerk, Drill]));
         pub correct_entry: admin("CorrectEntry", Roles(&[Clerk, Drill]));
         pub void_for_seller_fault: admin("VoidForSellerFault", Roles(&[Clerk, Drill]));
+    }
+    "stampede.admin.v1.RecoveryService" {
+        pub(crate) get_recovery: admin("GetRecovery", Roles(&[Clerk, Auditor, Operator]));
+        pub(crate) list_held_refunds: admin("ListHeldRefunds", Roles(&[Clerk, Auditor]));
+        pub(crate) resume_traffic: admin("ResumeTraffic", OPERATOR);
+        pub(crate) record_lost_payout: admin("RecordLostPayout", Roles(&[Clerk]));
+        pub(crate) finish_recovery: admin("FinishRecovery", Roles(&[Clerk]));
     }
     "stampede.admin.v1.DrillLedgerService" {
         pub get_webhook_secret: admin("GetWebhookSecret", Roles(&[Drill]));

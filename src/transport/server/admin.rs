@@ -24,6 +24,7 @@ use crate::proto::admin::key_service_server::KeyServiceServer;
 use crate::proto::admin::lease_service_server::LeaseServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::payment_service_server::PaymentServiceServer;
+use crate::proto::admin::recovery_service_server::RecoveryServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::transport::admin::Admin;
 use crate::transport::admin::support::Diagnostics;
@@ -38,8 +39,8 @@ use crate::transport::rest::{self, Rest};
 use crate::transport::security::{Guarded, Remote};
 use crate::transport::wire::deadline;
 
-/// Serves the admin port: administration, members, keys, payments, support, backups, the console,
-/// health and reflection.
+/// Serves the admin port: administration, members, keys, payments, support, backups, recovery, the
+/// console, health and reflection.
 ///
 /// # Errors
 /// The listener failed.
@@ -85,6 +86,7 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
         .add_service(accepting!(KeyServiceServer::new(admin.keys()), CLIENT_MESSAGE_BYTES_MAX))
         .add_service(accepting!(LeaseServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(payments_of(&admin))
+        .add_service(accepting!(RecoveryServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)
         .add_service(console)

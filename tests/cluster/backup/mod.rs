@@ -1,5 +1,6 @@
 //! Backups of real nodes: taking, verifying, pruning and restoring them, and `recover`.
 
+mod after_restore;
 mod create;
 mod damage;
 mod fork;

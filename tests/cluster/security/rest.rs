@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Ca, secure};
+use super::{Ca, assert_ok, assert_refused, run_as, secure};
 use crate::harness::Cluster;
 use crate::support::skip;
 
@@ -77,4 +77,63 @@ fn rest_has_the_roles_of_grpc() {
     for path in [format!("/verify/api/{code}"), format!("/v1/orders/{ORDER}"), "/v1/openapi.json".to_owned()] {
         assert_eq!(refusal(curl(&ca, &url(&path).replace("https:", "http:"), &[], None)), (401, "TLS_REQUIRED".into()));
     }
+}
+
+/// Replaces the only node by a cluster that is restored from `target`, and holds traffic.
+fn restore_in_place(cluster: &mut Cluster, target: &str) {
+    cluster.kill(1);
+    cluster.wipe_disk(1);
+    let mut restore = Command::new(env!("CARGO_BIN_EXE_stampede"));
+    restore.args(["backup", "restore", target, "--hold"]).args(cluster.command(1).get_args().skip(1));
+    assert_ok(&restore.output().unwrap());
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.json(None, &["init"]);
+    cluster.until_leader();
+}
+
+#[test]
+fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
+    if Command::new("curl").arg("--version").output().is_err() {
+        return skip("curl");
+    }
+    let (mut cluster, ca) = secure(1);
+    let (address, target) = (cluster.client_address(1), cluster.path("backups").display().to_string());
+    let (shop, rival) = (bearer(&cluster, "portal", "shop"), bearer(&cluster, "portal", "rival"));
+    let post = |key: &str, path: &str, body: Value| {
+        curl(&ca, &format!("https://{address}/v1/{path}"), &["--header", key], Some(&body))
+    };
+    cluster.json(None, &["backup", "create", &target]);
+    post(&shop, "orders", json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 }));
+    let sale = cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"])["recovery_receipt"].clone();
+    let (_, stamped) = post(&shop, &format!("orders/{ORDER}/stamps"), json!({ "document_sha256": "ab".repeat(32) }));
+    let receipt = stamped["recovery_receipt"].as_str().unwrap();
+    restore_in_place(&mut cluster, &target);
+
+    let refusal = |key: &str, body: Value| {
+        let (status, problem) = post(key, "receipts", body);
+        (status, problem["reason"].as_str().unwrap_or_default().to_owned())
+    };
+    let altered = format!("{}{}{}", &receipt[..20], if &receipt[20..21] == "A" { "B" } else { "A" }, &receipt[21..]);
+    for text in [&altered, &receipt[..receipt.len() - 4], ""] {
+        assert_eq!(refusal(&shop, json!({ "recovery_receipt": text })), (400, "INVALID_FIELD".into()), "{text}");
+    }
+    assert_eq!(refusal(&rival, json!({ "recovery_receipt": receipt })), (403, "NOT_PERMITTED".into()));
+    assert_eq!(refusal(&rival, json!({ "recovery_receipt": sale, "account_id": "shop.buyer" })), (403, "NOT_PERMITTED".into()));
+    assert_refused(&cluster.stampede(&["order", "get", ORDER]), 7, "ORDER_UNKNOWN");
+    let (status, redeemed) = post(&shop, "receipts", json!({ "recovery_receipt": receipt }));
+    assert_eq!(json!([status, redeemed["code"], redeemed["receipt"]["replayed"]]), json!([200, stamped["code"], false]));
+    assert_eq!(refusal(&rival, json!({ "recovery_receipt": sale })), (404, "ORDER_UNKNOWN".into()));
+    cluster.json(None, &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &"ab".repeat(32)]);
+
+    let [operator, clerk, auditor] = ["operator", "clerk", "auditor"].map(|role| ca.client(role, "any"));
+    for (allowed, denied, command) in [(&operator, &clerk, &["resume"][..]), (&clerk, &operator, &["finish", "--no-payouts"])] {
+        let command = [&["recover"], command].concat();
+        assert_refused(&run_as(&cluster, denied, &command), 4, "NOT_PERMITTED");
+        assert_ok(&run_as(&cluster, allowed, &command));
+    }
+    for folder in [&operator, &clerk, &auditor] {
+        assert_eq!(assert_ok(&run_as(&cluster, folder, &["recover", "status"]))["open"], false);
+    }
+    cluster.json(None, &["check", "invariants"]);
 }

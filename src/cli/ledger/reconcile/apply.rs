@@ -7,7 +7,7 @@ use futures_util::{StreamExt as _, stream};
 use super::no_room;
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::ledger::order;
+use crate::cli::ledger::{order, recovery};
 use crate::cli::output::progress::Progress;
 use crate::cli::output::{counted, note};
 use crate::limits::ROWS_IN_FLIGHT;
@@ -75,5 +75,10 @@ pub(super) async fn run(
     }
     progress.finish();
     note!("recorded {}: {issued} issued stamps, and {due} left a refund due", counted(issued + due, "payment"));
+    if due > 0 && recovery::state(global).await.is_some_and(|state| state.open) {
+        note!(
+            "those refunds are held, and a payment issues stamps once its lost order is placed: see `stampede recover status`"
+        );
+    }
     Ok(issued + due)
 }

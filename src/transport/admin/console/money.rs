@@ -6,6 +6,7 @@ use crate::consensus::Consistency;
 use crate::domain::{LedgerView as _, Refund, RefundReason, Series};
 use crate::proto::admin::{DueByAge, DueByReason, DueSum, GetMoneyResponse, SeriesStock};
 use crate::storage::{DueTotal, RocksView, StorageError};
+use crate::transport::admin::recovery::holds_refunds;
 use crate::transport::errors::Failure;
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
@@ -36,15 +37,18 @@ fn summarize(view: &RocksView, clock_ms: u64) -> Result<GetMoneyResponse, Storag
     let of_reason =
         |(reason, due): (RefundReason, DueTotal)| DueByReason { reason: wire::refund_reason(reason).into(), due: to_wire(due) };
     let stock = |series: &Series| SeriesStock { series: Some(wire::series(series)), free: series.free() };
+    let refunds_held = holds_refunds(&totals);
+    let listed = if refunds_held { 0 } else { limits::CONSOLE_REFUNDS_LISTED_MAX };
     Ok(GetMoneyResponse {
         mark: None,
+        refunds_held,
         now_ms: wire::ms(now_ms),
         totals: Some(wire::totals(&totals)),
         paid_not_issued: totals.paid_not_issued(),
         due_by_reason: by_reason().map(of_reason).collect(),
         due_by_age: by_age(aged.iter().map(|refund| (now_ms.saturating_sub(refund.due_at.0), total_of(refund)))),
         due_not_aged: to_wire(rest).filter(|rest| rest.refunds > 0),
-        oldest_due: aged.iter().take(limits::CONSOLE_REFUNDS_LISTED_MAX).map(wire::refund).collect(),
+        oldest_due: aged.iter().take(listed).map(wire::refund).collect(),
         stock: view.all_series()?.iter().map(stock).collect(),
     })
 }

@@ -10,6 +10,7 @@ import { figure, heading, link, meter, note, notice, panel, paymentLink, table }
 /** Refunds of payments that did issue stamps. */
 const AFTER_VOID = ["void", "seller_fault"];
 const NONE_DUE = "No refund is due.";
+const HELD = 'A restore may have lost their payouts, so they are held. See "stampede recover status".';
 
 /** @param {Money} money */
 function stats({ totals, due_by_reason, stock }) {
@@ -90,6 +91,7 @@ function stock(money) {
         el("strong", {}, series.series_code),
         note(`${rupiah(series.face_value_idr)} each`),
         skipped > 0 && note(`${count(skipped)} skipped after a restore`),
+        series.replacements > 0 && note(`${count(series.replacements)} used as replacements`),
       ],
       ...[series.issued, series.voided, series.reserved].map(count),
       [count(free), note(`of ${count(series.capacity)}`)],
@@ -121,9 +123,10 @@ export function moneyView(money) {
   return [
     heading("Money", null, ""),
     money.paid_not_issued > 0 && notice("bad", missing, "Tell an operator now."),
+    money.refunds_held && notice("warn", "Pay out no refunds.", HELD),
     stats(money),
     el("div", { class: "columns" }, byReason(money), byAge(money)),
-    oldest(money),
+    !money.refunds_held && oldest(money),
     el("div", { class: "columns" }, stock(money), balance(money)),
   ];
 }

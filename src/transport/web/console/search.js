@@ -20,6 +20,9 @@ function stampNotice(stamp) {
   const name = `Stamp ${stamp.code}`;
   switch (stamp.status) {
     case "issued":
+      if (stamp.unconfirmed) {
+        return notice("warn", `${name} is valid, but may be used.`, "A restore may have lost its stamping.");
+      }
       return notice("good", `${name} is valid and unused.`, "It belongs to this order.");
     case "stamped":
       return notice("good", `${name} is on a document`, `since ${dateTime(stamp.stamped_at_ms)}.`);
@@ -28,7 +31,7 @@ function stampNotice(stamp) {
     case "unknown":
       return notice("bad", `${name} has not been issued.`, "Its code is genuine: tell an operator.");
     case "gap":
-      return notice("warn", `${name} is genuine, but has no record.`, "A restore may have lost its order.");
+      return notice("warn", `${name} is genuine, but has no record.`, "A restore lost or replaced it.");
     case "test":
       return notice("warn", "This is a test stamp.", "A drill made it, and it is never valid.");
     case "forged":

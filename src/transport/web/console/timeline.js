@@ -71,10 +71,13 @@ function entryName({ outcome }) {
  */
 function ofStamping({ stamping }, order) {
   if (!stamping) return [];
-  const code = order?.serials?.codes[stamping.number - order.serials.first_number];
+  // After a restore, a stamping's serial may be of another range or series than the order's.
+  const serials = stamping.series_code === order?.series_code ? order.serials : undefined;
+  const code = serials?.codes[stamping.number - serials.first_number];
+  const series = serials ? "" : ` of series ${stamping.series_code}`;
   const digest = stamping.document_sha256;
   const document = digest && note("Document SHA-256 ", el("code", {}, digest));
-  return [`Serial number ${stamping.number}`, code && ", code ", code && link(code), document];
+  return [`Serial number ${stamping.number}${series}`, code && ", code ", code && link(code), document];
 }
 
 /**

@@ -5,6 +5,7 @@ export type SerialStatus = "forged" | "unknown" | "issued" | "stamped" | "voided
 export interface Stamp {
   status: SerialStatus;
   mistyped: boolean;
+  unconfirmed: boolean;
   code: string;
   series_code: string;
   number: number;
@@ -81,6 +82,7 @@ export interface Money {
   due_by_age: { age_min_ms: number; due: DueSum }[];
   due_not_aged?: DueSum;
   oldest_due: Refund[];
+  refunds_held: boolean;
   stock: { series: Series; free: number }[];
 }
 
@@ -104,6 +106,7 @@ export interface Series {
   issued: number;
   reserved: number;
   voided: number;
+  replacements: number;
   gaps: { first_number: number; end_number: number }[];
 }
 
@@ -151,7 +154,7 @@ export interface OrderEvent {
   at_ms: number;
   change?: string;
   payment?: Payment;
-  stamping?: { number: number; document_sha256: string };
+  stamping?: { series_code: string; number: number; document_sha256: string };
   refund_due?: Refund;
   refund_settled?: Refund;
   reversal?: { payment: PaymentName; reversal: Reversal };

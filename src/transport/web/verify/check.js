@@ -48,6 +48,8 @@ export async function check(typed, digest) {
     const stamp = await response.json();
     if (!response.ok || !STATUSES.includes(stamp.status)) return { verdict: "failed" };
     if (stamp.mistyped) return { verdict: "mistyped" };
+    if (stamp.unconfirmed && stamp.status === "issued") return { verdict: "unconfirmed", stamp };
+    if (stamp.unconfirmed && stamp.status === "voided") return { verdict: "voidedUnconfirmed", stamp };
     if (stamp.status !== "stamped" || !digest) return { verdict: stamp.status, stamp };
     return { verdict: stamp.document_matches ? "matches" : "otherDocument", stamp };
   } catch {

@@ -35,6 +35,14 @@ const en = {
       "Genuine, but not used yet",
       "The stamp was sold, but has not been put on any document. No document is stamped by it.",
     ],
+    unconfirmed: [
+      "Genuine, but its use cannot be confirmed",
+      "The stamp was sold, and there is no record of its use. Some records were lost in a system recovery, so it may still be on a document. Ask the seller to confirm it.",
+    ],
+    voidedUnconfirmed: [
+      "Void stamp",
+      "The stamp was cancelled, and is no longer valid. Some records were lost in a system recovery. If it was put on your document before it was cancelled, contact the seller.",
+    ],
     voided: ["Void stamp", "The stamp was cancelled, and is no longer valid."],
     unknown: ["Not issued", "No stamp with this code has been sold, so it is not valid."],
     gap: [
@@ -92,6 +100,14 @@ const id = {
     issued: [
       "Asli, tetapi belum digunakan",
       "Meterai ini sudah terjual, tetapi belum dibubuhkan pada dokumen mana pun.",
+    ],
+    unconfirmed: [
+      "Asli, tetapi penggunaannya tidak dapat dipastikan",
+      "Meterai ini sudah terjual dan tidak ada catatan penggunaannya. Sebagian catatan hilang saat pemulihan sistem, sehingga meterai ini mungkin sudah dibubuhkan pada sebuah dokumen. Mintalah konfirmasi kepada penjual.",
+    ],
+    voidedUnconfirmed: [
+      "Meterai dibatalkan",
+      "Meterai ini telah dibatalkan dan tidak berlaku lagi. Sebagian catatan hilang saat pemulihan sistem. Jika meterai ini dibubuhkan pada dokumen Anda sebelum dibatalkan, hubungi penjual.",
     ],
     voided: ["Meterai dibatalkan", "Meterai ini telah dibatalkan dan tidak berlaku lagi."],
     unknown: ["Belum diterbitkan", "Meterai dengan kode ini belum pernah dijual sehingga tidak berlaku."],

@@ -1,0 +1,86 @@
+//! File of recovery receipts, as a database client or a spreadsheet exports it.
+//!
+//! Without a header, a line is a receipt and optionally its account. With one, the columns may be in
+//! any order, among others. Only a node can tell whether a receipt is genuine.
+
+use crate::input;
+
+const RECEIPT: [&str; 2] = ["recoveryreceipt", "receipt"];
+const ACCOUNT: [&str; 2] = ["accountid", "account"];
+/// How database clients export a missing value.
+const MISSING: [&str; 4] = ["", "NULL", "null", "\\N"];
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct SavedReceipt {
+    /// Counted from 1.
+    pub(crate) line: usize,
+    pub(crate) receipt: String,
+    /// Empty if the line names none.
+    pub(crate) account: String,
+}
+
+/// Splits a line at the commas, semicolons and tabs that are not in quotes.
+fn cells(line: &str) -> Vec<&str> {
+    let mut is_quoted = false;
+    let is_separator = |c: char| {
+        is_quoted ^= c == '"';
+        !is_quoted && ",;\t".contains(c)
+    };
+    line.split(is_separator).map(input::unquote).collect()
+}
+
+fn column(header: &[&str], names: [&str; 2]) -> Option<usize> {
+    let is_named = |cell: &str, name: &str| cell.replace(['_', ' '], "").eq_ignore_ascii_case(name);
+    names.iter().find_map(|name| header.iter().position(|cell| is_named(cell, name)))
+}
+
+pub(crate) fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
+    let text = text.replace("\r\n", "\n");
+    let (mut saved, mut width, mut receipt_at, mut account_at) = (Vec::new(), 2, 0, Some(1));
+    for (line, text) in (1..).zip(text.split(['\n', '\r'])) {
+        let cells = cells(text);
+        if cells[0].starts_with('#') || cells[0] == "sep=" {
+            continue;
+        }
+        // Files that were joined have several headers.
+        if let Some(at) = column(&cells, RECEIPT) {
+            (width, receipt_at, account_at) = (cells.len().max(2), at, column(&cells, ACCOUNT));
+            continue;
+        }
+        if cells.iter().skip(width).any(|cell| !cell.is_empty()) {
+            return Err(format!("line {line} has more than {width} values: name the column recovery_receipt in a header"));
+        }
+        let cell = |at: usize| cells.get(at).filter(|cell| !MISSING.contains(cell)).map(|cell| (*cell).to_owned());
+        if let Some(receipt) = cell(receipt_at) {
+            saved.push(SavedReceipt { line, receipt, account: account_at.and_then(cell).unwrap_or_default() });
+        }
+    }
+    if saved.is_empty() { Err("it has no receipt".to_owned()) } else { Ok(saved) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_gives_the_same_however_it_was_saved() {
+        for (text, lines) in [
+            ("r1,shop.a\nr2", [1, 2]),
+            ("\r\n \"r1\" ;'shop.a'\r\n;\r\n# note\r\nr2;\r\n", [2, 5]),
+            ("Receipt\tAccount ID\rr1\tshop.a\rr2\tNULL", [2, 3]),
+            ("sep=,\nnote,account_id,recovery_receipt\n\"a, b\",shop.a,r1\nunpaid,shop.b,\nreceipt\n\u{feff}r2", [3, 6]),
+        ] {
+            let saved =
+                |line, receipt: &str, account: &str| SavedReceipt { line, receipt: receipt.into(), account: account.into() };
+            assert_eq!(parse(text).unwrap(), [saved(lines[0], "r1", "shop.a"), saved(lines[1], "r2", "")], "{text:?}");
+        }
+    }
+
+    #[test]
+    fn file_with_unnamed_columns_or_no_receipt_is_refused() {
+        assert!(parse("r1\nr2,shop.a,3").unwrap_err().starts_with("line 2 has more than 2 values"));
+        for empty in ["", "\n\n", "recovery_receipt\n"] {
+            assert_eq!(parse(empty).unwrap_err(), "it has no receipt");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The work on a restored cluster: no code goes onto two documents, and no money is paid out twice
+//! or left without stamps. Each test loses the writes after a backup.
+
+mod modes;
+mod money;
+mod stamps;
+
+use std::fs;
+use std::process::Output;
+
+use serde_json::{Value, json};
+
+use super::Folder;
+use super::restored::NewCluster;
+use crate::harness::{Cluster, XENDIT_TOKEN};
+
+/// Lets the series go on, above all that a test sells.
+const FLOOR: [&str; 2] = ["--floor", "CPN=1000"];
+
+fn backed_up(old: &Cluster) -> Folder {
+    let folder = Folder::new();
+    folder.json(old, "create", &[]);
+    folder
+}
+
+fn restored(mut old: Cluster, folder: &Folder, flags: &[&str]) -> Cluster {
+    old.kill(1);
+    let mut new = NewCluster::of(1);
+    new.json(&[&["backup", "restore", folder.arg()], flags].concat());
+    new.start();
+    new.init()
+}
+
+fn text<'a>(value: &'a Value, key: &str) -> &'a str {
+    value[key].as_str().unwrap_or_else(|| panic!("no {key} in {value}"))
+}
+
+/// Returns the values of `keys`, for one comparison.
+fn fields(value: &Value, keys: &[&str]) -> Value {
+    keys.iter().map(|key| value[key].clone()).collect()
+}
+
+fn column(rows: &Value, key: &str) -> Value {
+    rows.as_array().unwrap_or_else(|| panic!("no rows in {rows}")).iter().map(|row| row[key].clone()).collect()
+}
+
+/// Returns the exit code and the JSON of a command that may fail.
+fn attempt(cluster: &Cluster, args: &[&str]) -> (i32, Value) {
+    let Output { status, stdout, stderr } = cluster.stampede(&[args, &["-o", "json"]].concat());
+    let printed = serde_json::from_slice(&stdout).unwrap_or_else(|_| panic!("{args:?}: {}", String::from_utf8_lossy(&stderr)));
+    (status.code().unwrap(), printed)
+}
+
+fn stderr_of(cluster: &Cluster, args: &[&str]) -> String {
+    String::from_utf8(cluster.stampede(args).stderr).unwrap()
+}
+
+fn save(cluster: &Cluster, name: &str, content: &str) -> String {
+    fs::write(cluster.path(name), content).unwrap();
+    cluster.path(name).display().to_string()
+}
+
+fn place(cluster: &Cluster, quantity: &str) -> String {
+    text(&cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", quantity]), "order_id").to_owned()
+}
+
+fn pay(cluster: &Cluster, order: &str) -> Value {
+    cluster.json(None, &["order", "pay", order, "--gateway", "manual"])
+}
+
+fn buy(cluster: &Cluster, quantity: &str) -> String {
+    let order = place(cluster, quantity);
+    pay(cluster, &order);
+    order
+}
+
+/// Stamps the document whose digest repeats the hexadecimal digit `name`.
+fn stamp(cluster: &Cluster, order: &str, name: &str) -> Value {
+    cluster.json(None, &["stamp", "apply", order, "--sha256", &name.repeat(64)])
+}
+
+/// Returns `[status, document_matches, unconfirmed]` of a stamping's code and document.
+fn verified(cluster: &Cluster, stamping: &Value) -> Value {
+    let (_, answer) =
+        attempt(cluster, &["stamp", "verify", text(stamping, "code"), "--sha256", text(stamping, "document_sha256")]);
+    fields(&answer, &["status", "document_matches", "unconfirmed"])
+}
+
+#[track_caller]
+fn assert_on_its_document(cluster: &Cluster, stamping: &Value) {
+    assert_eq!(verified(cluster, stamping), json!(["stamped", true, false]), "{stamping}");
+}
+
+/// Redeems the receipts of these responses, and returns the outcomes.
+fn redeem(cluster: &Cluster, responses: &[&Value]) -> Value {
+    let lines: Vec<&str> = responses.iter().map(|response| text(response, "recovery_receipt")).collect();
+    column(&attempt(cluster, &["recover", "receipts", &save(cluster, "receipts.csv", &lines.join("\n"))]).1, "outcome")
+}
+
+/// Posts a paid invoice of Rp20 000 to the webhook, and returns `[status, outcome]`.
+fn notify(cluster: &Cluster, invoice: &str, external_id: &str) -> Value {
+    let body = json!({ "id": invoice, "external_id": external_id, "status": "PAID", "amount": 20_000 }).to_string();
+    let notice = json!({ "gateway": "xendit", "headers": { "x-callback-token": XENDIT_TOKEN }, "body": body });
+    let file = save(cluster, "notice.json", &notice.to_string());
+    let (_, rows) =
+        attempt(cluster, &["webhook", "replay", &file, "--webhook", &cluster.webhook_address(1), "--timeout", "2s"]);
+    fields(&rows[0], &["status", "outcome"])
+}
+
+fn status(cluster: &Cluster, keys: &[&str]) -> Value {
+    fields(&cluster.json(None, &["recover", "status"]), keys)
+}
+
+/// Returns the steps that are known to be left.
+fn steps_left(cluster: &Cluster) -> Value {
+    let steps = cluster.json(None, &["recover", "status"])["steps"].clone();
+    steps.as_array().unwrap().iter().filter(|step| step["state"] == "todo").map(|step| step["step"].clone()).collect()
+}
+
+fn assert_sound(cluster: &Cluster) {
+    assert_eq!(cluster.json(None, &["check", "invariants"])["violations"], json!([]));
+}
