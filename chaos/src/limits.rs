@@ -371,6 +371,16 @@ pub(crate) const REAPPLY_DEADLINE: Duration = Duration::from_secs(10);
 /// In a scenario with a disaster, the longest pause before a buyer stamps a document. It is a large
 /// part of the lag, so that a restore keeps some sales and loses their stampings.
 pub(crate) const STAMPING_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Sales after which the third cluster of a disaster has shown where its serials begin.
+pub(crate) const SPARE_SALES: usize = 10;
+/// Time for that cluster to make these sales, or to halt. A sound one needs a second or two.
+pub(crate) const SPARE_DEADLINE: Duration = Duration::from_secs(30);
+/// Time in which an old cluster that returns may sell, before it reaches its backup target again.
+pub(crate) const SPARE_CUT_OFF: Duration = Duration::from_secs(3);
+/// Pause between its orders. With [`SPARE_DEADLINE`], it bounds their number.
+pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
+/// Open orders of the old cluster whose payments it is sent.
+pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
 
 /// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
 pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;

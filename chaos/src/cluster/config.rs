@@ -102,19 +102,7 @@ pub(super) fn node_file(
             ("shutdown_timeout", SHUTDOWN_TIMEOUT.into()),
         ],
     );
-    let members: Vec<Value> = members.iter().map(|other| member_entry(other, dial(other.id))).collect();
-    section("cluster", &[("name", "drill".into()), ("members", members.into())]);
-    let ports = member.ports;
-    section(
-        "listen",
-        &[
-            ("client", loopback(ports.client).into()),
-            ("peer", member.peer().to_string().into()),
-            ("admin", loopback(ports.admin).into()),
-            ("metrics", member.metrics().into()),
-            ("webhook", loopback(ports.webhook).into()),
-        ],
-    );
+    section("cluster", &[("name", "drill".into())]);
     // A node listens beyond loopback only with `insecure`. In its own namespace, only its peers can
     // reach it.
     section("security", &[("insecure", (!member.host.is_loopback()).into())]);
@@ -126,8 +114,26 @@ pub(super) fn node_file(
             ("xendit_tokens_file", text(&secrets.xendit_tokens)?.into()),
         ],
     );
+    merge(&mut file, &addresses(member, members, dial));
     merge(&mut file, overrides);
     toml::to_string_pretty(&file).context("writing a node's configuration")
+}
+
+/// The settings that say where a node listens, and where it finds its peers.
+pub(super) fn addresses(member: &Member, members: &[Member], dial: &dyn Fn(u16) -> Option<SocketAddr>) -> Table {
+    let members: Vec<Value> = members.iter().map(|other| member_entry(other, dial(other.id))).collect();
+    let [client, admin, webhook] = [member.ports.client, member.ports.admin, member.ports.webhook].map(loopback);
+    let (peer, metrics) = (member.peer().to_string(), member.metrics());
+    toml::toml! {
+        [cluster]
+        members = members
+        [listen]
+        client = client
+        peer = peer
+        admin = admin
+        metrics = metrics
+        webhook = webhook
+    }
 }
 
 /// Removes `node.id`. The id then comes from the data directory, or from the leader that admits the

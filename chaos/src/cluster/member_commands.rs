@@ -1,4 +1,5 @@
-//! An operator's commands against the running cluster: `stampede member` and `stampede reconcile`.
+//! An operator's commands against the running cluster: `stampede member`, `stampede reconcile` and
+//! the steps after a restore.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -73,7 +74,17 @@ impl MemberCommands {
         command.args(["reconcile", "--gateway", "midtrans"]).arg(statement);
         command.args(["--apply", "--yes", "--fee-max-idr", &limits::FEE_IDR_MAX.to_string()]);
         command.args(["--server", &servers, "--admin", &self.admins]).current_dir(&self.folder);
+        command.args(tls_arguments(self.tls_dir.as_deref()));
         run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE).await
+    }
+
+    /// Runs a `recover` subcommand against a restored cluster, whatever its exit code.
+    pub(crate) async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
+        let shown = format!("stampede recover {}", arguments.join(" "));
+        let mut command = Command::new(&self.program);
+        command.arg("recover").args(arguments).args(["--output", "json", "--admin", self.admins.as_str()]);
+        command.args(tls_arguments(self.tls_dir.as_deref())).current_dir(&self.folder);
+        run_to_end(&mut command, &shown, &self.journal, limits::RESTORE_COMMAND_DEADLINE).await
     }
 
     /// Runs a `member` subcommand, and returns its output.
@@ -107,7 +118,13 @@ pub(super) async fn run_command(
     Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
 }
 
-async fn run_to_end(command: &mut Command, shown: &str, journal: &Journal, deadline: Duration) -> anyhow::Result<Output> {
+/// As [`run_command`], but whatever its exit code.
+pub(super) async fn run_to_end(
+    command: &mut Command,
+    shown: &str,
+    journal: &Journal,
+    deadline: Duration,
+) -> anyhow::Result<Output> {
     let child = command
         // The user's own addresses and credentials are those of another cluster.
         .env("STAMPEDE_CONTEXT", "none")

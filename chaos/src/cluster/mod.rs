@@ -28,6 +28,7 @@ mod restore;
 pub mod target;
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -57,7 +58,7 @@ pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
-pub(crate) use restore::{RestoreSource, archived_through};
+pub(crate) use restore::{RestoreSource, RestoreTerms, Restored, Spare, Storage, archived_through};
 
 #[doc(hidden)]
 pub use crate::aliases::cluster::*;
@@ -83,8 +84,10 @@ pub struct Cluster {
     live: Option<LiveFacts>,
     /// Whether the scenario uses the nodes' `drill-controls`.
     uses_drill_controls: bool,
+    /// Only in a disaster with a complication.
+    spare: OnceLock<Spare>,
     /// Keeps other drills off a local node's ports while it is down.
-    _ports: Option<ports::Claim>,
+    ports: Option<ports::Claim>,
     /// Undoes whatever is left when the last handle to its pipe is dropped.
     _watchdog: Watchdog,
 }
@@ -160,7 +163,8 @@ impl Cluster {
             name,
             live: None,
             uses_drill_controls: scenario.faults.need_controls(),
-            _ports: Some(claim),
+            spare: OnceLock::new(),
+            ports: Some(claim),
             _watchdog: watchdog,
         })
     }
@@ -319,9 +323,10 @@ impl Cluster {
         futures_util::future::try_join_all(self.running().map(Node::trigger_snapshot)).await.map(drop)
     }
 
-    /// The local nodes that are running.
+    /// The local nodes that are running, spare ones included.
     fn running(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().filter(|node| node.is_local() && node.is_running())
+        let spare = self.spare.get().into_iter().flat_map(Spare::nodes);
+        self.nodes.iter().chain(spare).filter(|node| node.is_local() && node.is_running())
     }
 
     /// Sends SIGTERM to every local node, and SIGKILL to those that do not stop within `deadline`.

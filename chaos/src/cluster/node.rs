@@ -68,10 +68,11 @@ pub struct Node {
 }
 
 impl Node {
-    pub(super) fn new(address: NodeAddress, control: Control, recorder: Recorder) -> Self {
+    /// Without a `recorder`, the node's starts and exits are not in the history.
+    pub(super) fn new(address: NodeAddress, control: Control, recorder: impl Into<Option<Recorder>>) -> Self {
         let admin = Renewing::new(&address, |address| admin_client(&address.admin, &address.door));
         let drill = Renewing::new(&address, |address| drill_client(&address.admin, &address.door));
-        let life = ProcessState::new(address.node, admin, recorder);
+        let life = ProcessState::new(address.node, admin, recorder.into());
         Self { address, drill, control, state: life, sampling: tokio::sync::Mutex::default() }
     }
 

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::{AdminApi, fetch_status};
 use crate::client::Renewing;
-use crate::history::{ProcessEvent, ProcessStep, Record, Recorder};
+use crate::history::{HistoryClosed, ProcessEvent, ProcessStep, Record, Recorder};
 use crate::limits;
 
 /// The exit status of a process.
@@ -68,7 +68,8 @@ pub(super) enum Process {
 pub(super) struct ProcessState {
     node: u16,
     admin: Arc<Renewing<AdminApi>>,
-    recorder: Recorder,
+    /// `None` for a spare node, which is no part of the history.
+    recorder: Option<Recorder>,
     shared: Arc<Shared>,
 }
 
@@ -84,7 +85,7 @@ struct Shared {
 }
 
 impl ProcessState {
-    pub(super) fn new(node: u16, admin: Renewing<AdminApi>, recorder: Recorder) -> Self {
+    pub(super) fn new(node: u16, admin: Renewing<AdminApi>, recorder: Option<Recorder>) -> Self {
         let shared = Shared {
             process: watch::Sender::new(Process::Down(None)),
             exit_expected: AtomicBool::new(false),
@@ -142,7 +143,7 @@ impl ProcessState {
         self.set_first_response(None);
         self.shared.exited_unexpectedly.store(false, Ordering::SeqCst);
         self.shared.process.send_replace(Process::Up { pid, ready: false });
-        self.recorder.record(self.event(ProcessStep::Started { pid }))?;
+        self.record(ProcessStep::Started { pid })?;
         tokio::spawn(self.clone().wait_for_first_response(pid));
         Ok(())
     }
@@ -169,7 +170,7 @@ impl ProcessState {
     pub(super) fn record_exit(&self, exit: Exit, and_then: impl FnOnce()) {
         let Exit { code, signal } = exit;
         // A closed history ends the run elsewhere.
-        let _closed = self.recorder.record(self.event(ProcessStep::Exited { code, signal }));
+        let _closed = self.record(ProcessStep::Exited { code, signal });
         and_then();
         if !self.is_exit_expected() {
             self.shared.exited_unexpectedly.store(true, Ordering::SeqCst);
@@ -211,7 +212,7 @@ impl ProcessState {
                 });
                 if is_still_this {
                     self.set_first_response(Some(Instant::now()));
-                    let _closed = self.recorder.record(self.event(ProcessStep::Ready));
+                    let _closed = self.record(ProcessStep::Ready);
                 }
                 return;
             }
@@ -219,8 +220,9 @@ impl ProcessState {
         }
     }
 
-    fn event(&self, step: ProcessStep) -> Record {
-        Record::Process(ProcessEvent { at_ns: self.recorder.now_ns(), node: self.node, step })
+    fn record(&self, step: ProcessStep) -> Result<(), HistoryClosed> {
+        let Some(recorder) = &self.recorder else { return Ok(()) };
+        recorder.record(Record::Process(ProcessEvent { at_ns: recorder.now_ns(), node: self.node, step }))
     }
 }
 

@@ -77,7 +77,8 @@ impl Cluster {
             live: ledger.map(|ledger| ledger.facts),
             name: file.name.clone(),
             uses_drill_controls: false,
-            _ports: None,
+            spare: std::sync::OnceLock::new(),
+            ports: None,
             _watchdog: watchdog,
         })
     }

@@ -73,8 +73,11 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
             write_faults(text, scenario, round, "+")?;
         }
     }
-    if let Some(Disaster { kind, at, lag, .. }) = &scenario.disaster {
+    if let Some(Disaster { kind, at, lag, complication, .. }) = &scenario.disaster {
         writeln!(text, "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on", kind.name())?;
+        if let Some(complication) = complication {
+            writeln!(text, "           {} runs on spare ports, and is sent orders too", complication.cluster())?;
+        }
     }
     let faults_required = scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);

@@ -2,7 +2,8 @@
 //!
 //! A run with a disaster has two clusters. `history.bin` has the calls to both, as they were
 //! answered. `log.bin`, `events.bin` and the scans are the new cluster's, from index 0. The log and
-//! the events of the old cluster are in files of their own.
+//! the events of the old cluster are in files of their own. The calls to a third cluster, in a
+//! disaster with a complication, are not in the history: [`SpareFacts`] has their results.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,6 +13,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::RunFolder;
+use crate::scenario::Complication;
 
 /// The output of `stampede backup restore` or `stampede recover apply`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +58,8 @@ pub struct CursorRefusal {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreFacts {
     pub announced: Announcement,
-    /// The floor that the command was given for a series. It had to seal all others.
+    /// The floor that the command was given for a series. Without serial leases, it had to seal
+    /// all others.
     pub floors: BTreeMap<String, u64>,
     /// The backup or a survivor certainly had this log index.
     pub kept_at_least: u64,
@@ -91,6 +94,92 @@ impl RestoreFacts {
     }
 }
 
+/// What a gap's end was derived from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum GapBasis {
+    Lease,
+    Floor,
+    Sealed,
+}
+
+/// The rest of `restore.json`. The runs of earlier releases have its default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct RecoveryFacts {
+    /// By series, as announced.
+    pub(crate) bases: BTreeMap<String, GapBasis>,
+    /// With serial leases, the highest ceiling of each series that a lost cluster showed.
+    pub(crate) ceilings: BTreeMap<String, u64>,
+    /// Whether a restore was refused while the old cluster ran, if one was tried.
+    pub(crate) refused_beside_old: Option<bool>,
+    pub(crate) spare: Option<SpareFacts>,
+    /// The operator's commands after `init`, in their order.
+    pub(crate) steps: Vec<RecoveryStep>,
+}
+
+/// What the third cluster of a complication told its clients.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SpareFacts {
+    pub(crate) complication: Complication,
+    pub(crate) sales: Vec<SpareSale>,
+    /// Every node refused a call because the cluster had halted.
+    pub(crate) halted: bool,
+    /// Why the last call failed, if one did.
+    pub(crate) last_refusal: Option<String>,
+}
+
+/// Serials that a payment newly issued.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SpareSale {
+    pub(crate) order: String,
+    pub(crate) series: String,
+    pub(crate) first_number: u64,
+    /// Exclusive.
+    pub(crate) end_number: u64,
+    /// The cluster had already said that it had halted.
+    pub(crate) is_after_halt: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RecoveryStep {
+    /// Such as `recover finish`.
+    pub(crate) command: String,
+    /// `None` if a signal ended it.
+    pub(crate) exit: Option<i32>,
+}
+
+impl RecoveryStep {
+    /// The exit code of a command that a safety check refuses (`docs/reference/cli.md`).
+    pub(crate) const REFUSED: i32 = 5;
+    pub(crate) const RECONCILE: &str = "reconcile";
+}
+
+impl RecoveryFacts {
+    /// The run must have a restore.
+    pub(crate) fn read(folder: &RunFolder) -> io::Result<Self> {
+        serde_json::from_slice(&std::fs::read(folder.restore())?).map_err(io::Error::other)
+    }
+
+    /// Writes the whole file.
+    pub(crate) fn write_with(&self, restore: &RestoreFacts, folder: &RunFolder) -> io::Result<()> {
+        #[derive(Serialize)]
+        struct Both<'a> {
+            #[serde(flatten)]
+            restore: &'a RestoreFacts,
+            #[serde(flatten)]
+            recovery: &'a RecoveryFacts,
+        }
+        let text = serde_json::to_string_pretty(&Both { restore, recovery: self }).map_err(io::Error::other)?;
+        std::fs::write(folder.restore(), text)
+    }
+
+    pub(crate) fn note_ceiling(&mut self, series: String, ceiling: u64) {
+        let highest = self.ceilings.entry(series).or_default();
+        *highest = ceiling.max(*highest);
+    }
+}
+
 impl RunFolder {
     /// [`RestoreFacts`].
     #[must_use]
@@ -108,5 +197,27 @@ impl RunFolder {
     #[must_use]
     pub fn old_events(&self) -> PathBuf {
         self.root().join("old-events.bin")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_has_both_parts_and_may_lack_the_second() {
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(&temporary.path().join("run")).unwrap();
+        let restore = RestoreFacts { kept_at_least: 7, ..RestoreFacts::default() };
+        restore.write(&folder).unwrap();
+        assert_eq!(RecoveryFacts::read(&folder).unwrap(), RecoveryFacts::default());
+
+        let mut recovery = RecoveryFacts { refused_beside_old: Some(true), ..RecoveryFacts::default() };
+        recovery.note_ceiling("EM1".into(), 900);
+        recovery.note_ceiling("EM1".into(), 500);
+        recovery.write_with(&restore, &folder).unwrap();
+        assert_eq!(RestoreFacts::read(&folder).unwrap(), Some(restore));
+        assert_eq!(RecoveryFacts::read(&folder).unwrap(), recovery);
+        assert_eq!(recovery.ceilings["EM1"], 900);
     }
 }

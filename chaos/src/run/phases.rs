@@ -230,11 +230,11 @@ impl Phases<'_> {
         self.recorder.record(Record::Phase { at_ns: self.recorder.now_ns(), phase })
     }
 
-    fn rehearsal<'a>(&'a self, disaster: &'a Disaster) -> Rehearsal<'a> {
+    fn rehearsal<'a>(&'a self, disaster: &'a Disaster, epoch_ms: u64) -> Rehearsal<'a> {
         let Self { options, folder, scenario, cluster, market, planned, .. } = *self;
         let faults = planned.faults.iter().chain(planned.when.iter().flat_map(|when| when.rounds.iter().flatten()));
         let fault = faults.map(|fault| fault.number).max().unwrap_or(0) + 1;
-        Rehearsal { disaster, fault, seed: options.seed, scenario, folder, cluster, market }
+        Rehearsal { disaster, fault, seed: options.seed, epoch_ms, scenario, folder, cluster, market }
     }
 
     /// Runs the phases from warm-up to drain. Failures of the system are only recorded, because the
@@ -275,7 +275,8 @@ impl Phases<'_> {
         drop(log);
         if let Some(disaster) = &scenario.disaster {
             tokio::time::sleep_until(faults_from + disaster.at.get()).await;
-            self.rehearsal(disaster).run(collectors).await.with_context(|| format!("rehearsing {}", disaster.kind.name()))?;
+            let rehearsed = self.rehearsal(disaster, epoch_ms).run(collectors, aftermath).await;
+            rehearsed.with_context(|| format!("rehearsing {}", disaster.kind.name()))?;
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         }
         let _ends_either_way = tokio::time::timeout_at(faults_from + scenario.phases.faults.get(), load.wait_bulk_done()).await;

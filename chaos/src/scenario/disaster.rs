@@ -1,6 +1,7 @@
 //! The `[disaster]` table: the loss of the whole cluster, and how the operator goes on from it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
@@ -15,12 +16,40 @@ pub struct Disaster {
     pub at: Span,
     /// How long the cluster acknowledges writes that its backup or its survivors do not get.
     pub lag: Span,
-    /// Series for which the operator proves a floor. All others are sealed.
+    /// Series for which the operator proves a floor. Without serial leases, all others are sealed.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
     /// For a sealed series, the code of a new one that its buyers turn to.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub successors: BTreeMap<String, String>,
+    /// The new cluster holds traffic until the portals have handed in their first receipts.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) hold: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) complication: Option<Complication>,
+}
+
+/// A third cluster with the same history, which could issue the serials of the other two.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Complication {
+    /// A restore is tried while the old cluster runs, and that cluster returns after the real one.
+    OldClusterAlive,
+    /// The same backup has been restored before, and that cluster was lost too.
+    EarlierRestore,
+    /// Before the restore, all nodes are started on earlier copies of their disks.
+    RevertedDisks,
+}
+
+impl Complication {
+    /// The third cluster, as reports call it.
+    pub(crate) const fn cluster(self) -> &'static str {
+        match self {
+            Self::OldClusterAlive => "the old cluster that returned",
+            Self::EarlierRestore => "the cluster of the earlier restore",
+            Self::RevertedDisks => "the cluster on reverted disks",
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]

@@ -34,6 +34,7 @@ use serde::{Deserialize, Serialize};
 pub use alerts::Alerts;
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
+pub(crate) use disaster::Complication;
 pub use disaster::{Disaster, DisasterKind};
 pub use effect::{ExclusionGroup, FaultEffect};
 pub use failure::FailureOf2024;
@@ -58,7 +59,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 47] = [
+pub const BUILT_IN: [(&str, &str); 50] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -96,7 +97,10 @@ pub const BUILT_IN: [(&str, &str); 47] = [
     ("payments-storm", include_str!("../../scenarios/payments-storm.toml")),
     ("power-cut", include_str!("../../scenarios/power-cut.toml")),
     ("restart-all", include_str!("../../scenarios/restart-all.toml")),
+    ("restore-beside-old", include_str!("../../scenarios/restore-beside-old.toml")),
     ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
+    ("restore-twice", include_str!("../../scenarios/restore-twice.toml")),
+    ("revert-all-disks", include_str!("../../scenarios/revert-all-disks.toml")),
     ("rolling-restart", include_str!("../../scenarios/rolling-restart.toml")),
     ("rolling-upgrade", include_str!("../../scenarios/rolling-upgrade.toml")),
     ("slow-client-deadlines", include_str!("../../scenarios/slow-client-deadlines.toml")),
@@ -162,6 +166,10 @@ pub struct Cluster {
 impl Cluster {
     pub(crate) fn distrusts_restarts(&self) -> bool {
         self.config.get("repair").and_then(|repair| repair.get("distrust_restarts")?.as_bool()).unwrap_or_default()
+    }
+
+    pub(crate) fn has_serial_leases(&self) -> bool {
+        self.config.get("backup").and_then(|backup| backup.get("serial_leases")?.as_bool()).unwrap_or_default()
     }
 
     /// The start of every account id. With roles, a portal orders only under its own name.

@@ -12,6 +12,7 @@ mod cleanup;
 mod cluster_disks;
 mod cluster_examples;
 mod compose;
+mod disasters;
 mod external_cluster;
 mod full_screen;
 mod installed;

@@ -7,8 +7,7 @@ use std::process::Command;
 
 use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{
-    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Purpose, Record, Request, RestoreFacts, RunFacts, RunFolder,
-    StatusSample,
+    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Purpose, Record, Request, RunFacts, RunFolder, StatusSample,
 };
 use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
@@ -223,28 +222,6 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
     for kind in ["mute-leader", "deafen-leader"] {
         assert!(leader_was_replaced(kind, history(&run)), "the leader was not replaced during {kind}");
     }
-}
-
-/// Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
-fn rehearse(disaster: &str) -> RestoreFacts {
-    // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
-    let scenario = base().with("traffic = { think_time_max = '4s', payment_window = '9s' }").phases("3s", "16s", "2s");
-    let (_folder, run) = run_scenario(&scenario.with(&format!("[disaster]\nat = '1s'\nlag = '2s'\n{disaster}")));
-    RestoreFacts::read(&RunFolder::open(&run).unwrap()).unwrap().expect("the cluster was restored")
-}
-
-#[test]
-fn restore_from_backup_loses_only_what_it_announces() {
-    let _machine = shared();
-    let restore = rehearse("kind = \"lose-all\"\nsuccessors.EM1 = \"EN1\"\n[cluster.config.backup]\narchive_interval = \"1s\"");
-    assert!(restore.announced.gaps.iter().any(|gap| gap.series == "EM1" && gap.sealed), "{restore:?}");
-}
-
-#[test]
-fn recovery_from_a_lost_majority_loses_only_what_it_announces() {
-    let _machine = shared();
-    let restore = rehearse("kind = \"lose-majority\"\nfloors = [\"EM1\"]");
-    assert!(restore.announced.gaps.iter().any(|gap| gap.series == "EM1" && !gap.sealed), "{restore:?}");
 }
 
 /// `lost-notices` with less traffic, and with more incidents among it.

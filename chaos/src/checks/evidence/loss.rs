@@ -7,6 +7,8 @@
 
 use super::call::Answered;
 use super::call_timing::{CallSummary, Known, OutcomeKind, shown_index};
+use super::open_orders::OpenOrders;
+use crate::history::restore::RecoveryFacts;
 use crate::history::{
     Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts, SeriesCode, Text, WriteAnswer,
 };
@@ -40,6 +42,8 @@ pub struct Verification {
 #[derive(Debug)]
 pub struct Loss {
     pub restore: RestoreFacts,
+    pub(crate) recovery: RecoveryFacts,
+    pub(crate) open_orders: OpenOrders,
     pub serials: Vec<LostSerials>,
     pub verifications: Vec<Verification>,
     /// Issues that the new cluster acknowledged.
@@ -56,7 +60,19 @@ pub struct Loss {
 impl Loss {
     pub(super) fn new(restore: RestoreFacts) -> Self {
         let (serials, verifications, responses, refunds) = Default::default();
-        Self { restore, serials, verifications, new_issues: 0, has_receipts: false, kept_term: 0, responses, refunds }
+        let (recovery, open_orders, has_receipts) = Default::default();
+        Self {
+            restore,
+            recovery,
+            open_orders,
+            serials,
+            verifications,
+            new_issues: 0,
+            has_receipts,
+            kept_term: 0,
+            responses,
+            refunds,
+        }
     }
 
     pub(super) const fn note_receipt(&mut self) {
@@ -104,6 +120,7 @@ impl Loss {
 
     /// Replaces a lost response with *not done*.
     pub(super) fn withdraw_if_lost(&mut self, invoke: &Invoke, answer: &mut Answered) {
+        self.open_orders.note(&self.restore.announced, &invoke.request, &answer.outcome);
         if !self.is_old(answer.at_ns) {
             return self.note_new(invoke, &answer.outcome);
         }

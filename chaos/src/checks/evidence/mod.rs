@@ -11,6 +11,7 @@ pub mod call_timing;
 mod calls;
 pub mod citations;
 pub mod loss;
+mod open_orders;
 mod prefetch;
 pub mod reads;
 pub mod scans;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
+use crate::history::restore::RecoveryFacts;
 use crate::history::{
     EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts, RunFacts, RunFolder,
     SeriesCode, StatusSample, Text,
@@ -122,6 +124,9 @@ impl Evidence {
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
         evidence.loss = RestoreFacts::read(folder)?.map(Loss::new);
+        if let Some(loss) = &mut evidence.loss {
+            loss.recovery = RecoveryFacts::read(folder)?;
+        }
         evidence.earlier_runs = EarlierRun::read_all(folder).ok();
         let calls = || evidence.read_calls(folder, scratch, &folder.log(), u64::MAX);
         let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));

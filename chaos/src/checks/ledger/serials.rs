@@ -8,8 +8,9 @@ use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::Op;
 use crate::checks::evidence::loss::LostSerials;
 use crate::checks::{Case, Finding, Invariant};
+use crate::history::restore::SpareSale;
 use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SeriesCode, WriteAnswer};
-use crate::model::{order_text, series_text};
+use crate::model::{order_id, order_text, series_code, series_text};
 use crate::util::hash::{Map, Set};
 
 use crate::checks::case::Sighting;
@@ -27,6 +28,15 @@ pub struct Claim {
 impl From<&LostSerials> for Claim {
     fn from(&LostSerials { series, first, end, order, op, .. }: &LostSerials) -> Self {
         Self { series, first, end, order, op }
+    }
+}
+
+impl Claim {
+    /// Returns `None` if the sale's order id or series code is malformed.
+    pub(super) fn of_spare_sale(sale: &SpareSale) -> Option<Self> {
+        let (series, order) = (series_code(&sale.series)?, order_id(&sale.order)?);
+        // Like a scan, it is no call of the history.
+        Some(Self { series, first: sale.first_number, end: sale.end_number, order, op: IN_A_SCAN })
     }
 }
 

@@ -13,8 +13,8 @@ use std::time::Instant;
 use anyhow::ensure;
 
 use crate::checks::invariant::Invariant::{
-    DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect,
-    Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
+    AfterRestore, DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity,
+    NoEffect, Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
 use crate::checks::verdict::{Exit, FailOn};
 use crate::cluster::{Binaries, Nodes, remove_data};
@@ -30,7 +30,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 15;
+pub const CLEAN_RUNS: u64 = 18;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -46,7 +46,7 @@ pub struct PlantedBug {
 const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.id()];
 
 /// The bugs that a drill can find. The simulation and the storage tests find the others.
-pub const PLANTED_BUGS: [PlantedBug; 22] = [
+pub const PLANTED_BUGS: [PlantedBug; 34] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -158,11 +158,48 @@ pub const PLANTED_BUGS: [PlantedBug; 22] = [
     PlantedBug { number: 20, what: "votes while it waits for its repair", scenario: "lost-tail", breaks: LOSES_WRITES },
     PlantedBug { number: 24, what: "ends a repair's wait with only a majority", scenario: "lost-tail", breaks: LOSES_WRITES },
     PlantedBug { number: 27, what: "ignores `repair.distrust_restarts`", scenario: "old-disk", breaks: LOSES_WRITES },
+    PlantedBug {
+        number: 32,
+        what: "issues above its lease's ceiling",
+        scenario: "restore-from-backup",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 33,
+        what: "puts unconfirmed stamps on documents",
+        scenario: "restore-from-backup",
+        breaks: &[AfterRestore.id()],
+    },
+    PlantedBug {
+        number: 34,
+        what: "voids unconfirmed stamps during a recovery",
+        scenario: "restore-from-backup",
+        breaks: &[AfterRestore.id()],
+    },
+    PlantedBug {
+        number: 35,
+        what: "settles refunds during a recovery",
+        scenario: "lose-majority",
+        breaks: &[AfterRestore.id()],
+    },
+    PlantedBug {
+        number: 36,
+        what: "refunds a payment that precedes its lost order",
+        scenario: "lose-majority",
+        breaks: &[AfterRestore.id()],
+    },
+    PlantedBug { number: 37, what: "ignores receipts", scenario: "lose-majority", breaks: &[AfterRestore.id()] },
+    PlantedBug { number: 38, what: "restores without marking the target", scenario: "restore-twice", breaks: &[Restore.id()] },
+    PlantedBug { number: 39, what: "ignores an earlier restore", scenario: "restore-twice", breaks: &[Restore.id()] },
+    PlantedBug { number: 40, what: "restores beside live members", scenario: "restore-beside-old", breaks: &[Restore.id()] },
+    PlantedBug { number: 41, what: "restores below the ceiling", scenario: "restore-from-backup", breaks: &[Restore.id()] },
+    PlantedBug { number: 42, what: "ignores a restore's mark", scenario: "restore-beside-old", breaks: &[Restore.id()] },
+    PlantedBug { number: 43, what: "ignores an archive that is ahead", scenario: "revert-all-disks", breaks: &[Restore.id()] },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 15] = [
+const CLEAN_SCENARIOS: [&str; 18] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -178,6 +215,9 @@ const CLEAN_SCENARIOS: [&str; 15] = [
     "old-data",
     "lost-tail",
     "old-disk",
+    "restore-beside-old",
+    "restore-twice",
+    "revert-all-disks",
 ];
 
 pub struct Options {

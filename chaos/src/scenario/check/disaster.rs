@@ -7,7 +7,7 @@ use anyhow::ensure;
 
 use super::{check_series_code, check_span_range};
 use crate::limits;
-use crate::scenario::{DisasterKind, FaultEffect, Scenario};
+use crate::scenario::{Complication, Disaster, DisasterKind, FaultEffect, Scenario};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };
@@ -33,6 +33,27 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         check_series_code("disaster.successors", successor)?;
         ensure!(codes.insert(successor), "disaster.successors: the code {successor} is already used");
     }
+    check_leases(disaster, scenario.cluster.has_serial_leases())
+}
+
+fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
+    const SETTING: &str = "cluster.config.backup.serial_leases";
+    let has_target = disaster.kind == DisasterKind::LoseAll;
+    ensure!(has_target || disaster.complication.is_none(), "disaster.complication needs disaster.kind = \"lose-all\"");
+    ensure!(has_target || !has_leases, "{SETTING} needs disaster.kind = \"lose-all\", which sets a backup target");
+    ensure!(
+        !has_leases || (disaster.floors.is_empty() && disaster.successors.is_empty()),
+        "disaster.floors and disaster.successors cannot be combined with {SETTING}, with which every series goes on"
+    );
+    // A floor is proved from the load's orders, and the third cluster gets others.
+    ensure!(
+        disaster.complication.is_none() || disaster.floors.is_empty(),
+        "disaster.floors cannot be combined with disaster.complication"
+    );
+    ensure!(
+        has_leases || disaster.complication != Some(Complication::EarlierRestore),
+        "disaster.complication: earlier-restore needs {SETTING} = true"
+    );
     Ok(())
 }
 
@@ -43,17 +64,33 @@ mod tests {
     #[test]
     fn invalid_disaster_is_refused_by_key() {
         let (_, text) = Scenario::load("lose-majority").unwrap();
-        let floors = "floors = [\"EM1\"]";
+        let (floors, successors) = ("floors = [\"EM1\"]", "successors.EM2 = \"EN2\"");
         for (from, to, expected) in [
             ("nodes = 3", "nodes = 2", "lose-majority needs a cluster of at least 3"),
             ("lag = \"1500ms\"", "lag = \"0s\"", "disaster.lag must be"),
             ("kill-leader", "isolate-leader", "cannot be combined with network faults"),
             (floors, "floors = [\"EM3\"]", "EM3 is not in traffic.series"),
-            (floors, "floors = [\"EM1\"]\nsuccessors.EM1 = \"EN1\"", "EM1 has a floor"),
-            (floors, "successors.EM1 = \"EM2\"", "EM2 is already used"),
-            (floors, "successors.EM1 = \"new\"", "disaster.successors: code must be"),
+            (successors, "successors.EM1 = \"EN1\"", "EM1 has a floor"),
+            (successors, "successors.EM2 = \"EM1\"", "EM1 is already used"),
+            (successors, "successors.EM2 = \"new\"", "disaster.successors: code must be"),
+            (floors, "complication = \"reverted-disks\"", "disaster.complication needs"),
+            ("nodes = 3", "nodes = 3\nconfig.backup.serial_leases = true", "serial_leases needs"),
         ] {
             let error = format!("{:#}", Scenario::parse(&text.replace(from, to)).expect_err(to));
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn leases_and_complications_exclude_floors() {
+        let floors = "[disaster]\nfloors = [\"EM2\"]";
+        for (name, from, to, expected) in [
+            ("restore-from-backup", "[disaster]", floors, "every series goes on"),
+            ("revert-all-disks", "[disaster]", floors, "cannot be combined with disaster.complication"),
+            ("restore-twice", "serial_leases = true", "", "earlier-restore needs"),
+        ] {
+            let (_, text) = Scenario::load(name).unwrap();
+            let error = format!("{:#}", Scenario::parse(&text.replace(from, to)).expect_err(name));
             assert!(error.contains(expected), "{error}");
         }
     }

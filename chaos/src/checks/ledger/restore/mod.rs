@@ -5,11 +5,15 @@
 //! disaster, where only violations count, because it has no final scans. This check covers what
 //! spans the two.
 
+mod complication;
+mod leases;
+
 use super::serials::{Claim, claims_do_not_overlap};
 use crate::checks::evidence::Loss;
 use crate::checks::evidence::loss::LostSerials;
 use crate::checks::{Evidence, Finding, Invariant, Replay};
-use crate::history::RestoreFacts;
+use crate::history::restore::{GapBasis, RecoveryFacts, RecoveryStep};
+use crate::history::{ReconcileRun, RestoreFacts};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{LoggedCommand, describe, order_text, series_text};
 
@@ -26,16 +30,23 @@ pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Clai
             .violated(&[], Some(*index), || format!("there was no restore, but the log has: {}", describe::command(command)));
         return Some(finding);
     };
-    let all_claims = claims.iter().copied().chain(loss.serials.iter().map(Claim::from));
-    finding.checked += (claims.len() + loss.serials.len()) as u64;
-    finding.merge(claims_do_not_overlap(all_claims.collect()));
+    let spare_claims = loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::of_spare_sale);
+    let all_claims: Vec<Claim> =
+        claims.iter().copied().chain(loss.serials.iter().map(Claim::from)).chain(spare_claims).collect();
+    finding.checked += all_claims.len() as u64;
+    finding.merge(claims_do_not_overlap(all_claims));
+    complication::check(&loss.recovery, &loss.restore.announced, &mut finding);
     kept_history_is_the_old_one(&loss.restore, &mut finding);
     log_records_the_restore(evidence, replay, &loss.restore, &mut finding);
-    gaps_are_as_ordered(evidence, &loss.restore, &mut finding);
-    gaps_are_as_announced(evidence, &loss.restore, &mut finding);
+    gaps_are_as_ordered(evidence, loss, &mut finding);
+    gaps_are_as_announced(evidence, loss, &mut finding);
     lost_serials_are_in_gaps(loss, &mut finding);
     lost_serials_verify_as_such(evidence, loss, &mut finding);
     lost_cursor_is_refused(&loss.restore, &mut finding);
+    steps_succeed(&loss.recovery, &mut finding);
+    if !loss.recovery.ceilings.is_empty() && loss.open_orders.paid == 0 {
+        finding.mark_inconclusive("no order that was open at the recovery point got its stamps after the restore");
+    }
     if loss.new_issues == 0 {
         finding.mark_inconclusive("no issue was acknowledged after the restore");
     }
@@ -93,14 +104,20 @@ fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &Resto
     }
 }
 
-/// A gap ends at the floor that the operator gave, or else seals its series.
-fn gaps_are_as_ordered(evidence: &Evidence, restore: &RestoreFacts, finding: &mut Finding) {
+/// Without serial leases, a gap ends at the floor that the operator gave, or else seals its series.
+fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
+    let (restore, recovery) = (&loss.restore, &loss.recovery);
     for (code, (first_number, capacity)) in &evidence.series {
         let (series, series_end) = (series_text(*code), first_number.saturating_add(*capacity));
         let ordered_end = restore.floors.get(&series).map_or(series_end, |floor| series_end.min(*floor));
         for gap in restore.announced.gaps.iter().filter(|gap| gap.series == series && gap.first_number < gap.end_number) {
             finding.checked += 1;
-            if (gap.end_number, gap.sealed) != (ordered_end, ordered_end == series_end) {
+            let basis = recovery.bases.get(&series).copied();
+            if let Some(ceiling) = recovery.ceilings.get(&series) {
+                leases::gap_follows_the_lease(gap, basis, *ceiling, series_end, finding);
+            } else if basis == Some(GapBasis::Lease) {
+                finding.violated(&[], None, || format!("the restore based {gap:?} on a lease, but the cluster had none"));
+            } else if (gap.end_number, gap.sealed) != (ordered_end, ordered_end == series_end) {
                 finding.violated(&[], None, || format!("the restore announced {gap:?}, but had to skip to {ordered_end}"));
             }
         }
@@ -109,7 +126,8 @@ fn gaps_are_as_ordered(evidence: &Evidence, restore: &RestoreFacts, finding: &mu
 
 /// The tool opens later series without a gap, so the announced gaps are all that a replica may
 /// have.
-fn gaps_are_as_announced(evidence: &Evidence, restore: &RestoreFacts, finding: &mut Finding) {
+fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
+    let restore = &loss.restore;
     for (node, scan) in evidence.distinct_scans() {
         let index = Some(scan.header.applied_index);
         for series in &scan.series {
@@ -124,8 +142,11 @@ fn gaps_are_as_announced(evidence: &Evidence, restore: &RestoreFacts, finding: &
             }
             // An empty gap need not be announced, so check that the series went on no lower.
             let skipped: u64 = stored.iter().map(|gap| gap.end.saturating_sub(gap.start)).fold(0, u64::saturating_add);
-            let used = series.issued.saturating_add(series.voided).saturating_add(skipped);
-            let ordered = restore.floors.get(code).map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
+            let taken = [series.issued, series.voided, series.replacements].into_iter().fold(skipped, u64::saturating_add);
+            // A sale that was put back counts both as issued and as skipped.
+            let used = taken.saturating_sub(series.restored);
+            let floor = loss.recovery.ceilings.get(code).or_else(|| restore.floors.get(code));
+            let ordered = floor.map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
             let is_kept = series.opened.is_some_and(|opened| opened.log_index <= restore.announced.kept_through);
             if is_kept && used < ordered.min(series.capacity) {
                 finding
@@ -187,6 +208,22 @@ fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
     }
 }
 
+/// The documented steps must suffice. Under load, the ledger has payments that the statement lacks,
+/// so `reconcile` may report differences.
+fn steps_succeed(recovery: &RecoveryFacts, finding: &mut Finding) {
+    for RecoveryStep { command, exit } in &recovery.steps {
+        finding.checked += 1;
+        match *exit {
+            Some(0) => {}
+            Some(ReconcileRun::DIFFERS) if command == RecoveryStep::RECONCILE => {}
+            Some(code @ (RecoveryStep::REFUSED | ReconcileRun::DIFFERS)) => {
+                finding.violated(&[], None, || format!("`stampede {command}` exited with {code}; see recovery.txt"));
+            }
+            _ => finding.mark_inconclusive(format!("`stampede {command}` did not finish; see recovery.txt")),
+        }
+    }
+}
+
 /// The results of all checks on the cluster that the disaster destroyed.
 #[derive(Debug)]
 pub struct OldCluster {
@@ -219,4 +256,26 @@ fn safety_violations(of: &Finding, prefix: &str, last_index: u64) -> Finding {
     }
     finding.violations = of.safety_violations();
     finding
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refused_step_is_a_violation_and_an_unfinished_one_is_inconclusive() {
+        for (command, exit, expected) in [
+            ("recover finish", Some(0), (0, 0)),
+            ("reconcile", Some(12), (0, 0)),
+            ("recover finish", Some(12), (1, 0)),
+            ("recover finish", Some(5), (1, 0)),
+            ("reconcile", Some(8), (0, 1)),
+            ("recover status", None, (0, 1)),
+        ] {
+            let recovery = RecoveryFacts { steps: vec![RecoveryStep { command: command.into(), exit }], ..Default::default() };
+            let mut finding = Finding::default();
+            steps_succeed(&recovery, &mut finding);
+            assert_eq!((finding.violations, finding.inconclusive.len()), expected, "{command}: {exit:?}");
+        }
+    }
 }

@@ -5,10 +5,16 @@
 //!    writes that neither gets.
 //! 2. The old cluster's log and events are put aside, its nodes are killed, and their disks wiped.
 //! 3. One node is restored, all are started, and `init` forms the new cluster.
-//! 4. The operator opens the successors of sealed series, and verifies lost serials.
+//! 4. The operator takes the documented `steps` after a restore.
+//!
+//! A `complication` adds a third cluster, which gets no load but a few `sales`.
 //!
 //! In the history it is one fault that hits every node. The checker gets the rest from
-//! [`RestoreFacts`].
+//! [`RestoreFacts`] and [`RecoveryFacts`].
+
+mod complication;
+mod sales;
+mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,20 +23,25 @@ use anyhow::{Context, ensure};
 use tokio::time::{sleep, timeout};
 use tonic_types::StatusExt;
 
+use super::RunProblems;
 use super::phases::Collectors;
 use crate::cluster::collect::{LogTail, audit};
-use crate::cluster::{Cluster, Node, RestoreSource, archived_through};
+use crate::cluster::{Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through};
+use crate::history::restore::RecoveryFacts;
 use crate::history::{CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder};
 use crate::limits;
-use crate::proto::admin::{ListSeriesRequest, WatchLedgerRequest};
+use crate::proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLedgerRequest};
+use crate::proto::v1::Order;
 use crate::scenario::{Disaster, DisasterKind, Scenario};
-use crate::traffic::{Workload, restore};
+use crate::traffic::Workload;
 
 pub(super) struct Rehearsal<'a> {
     pub(super) disaster: &'a Disaster,
     /// Its number among the faults of the history.
     pub(super) fault: u32,
     pub(super) seed: u64,
+    /// The Unix time of the run's start.
+    pub(super) epoch_ms: u64,
     pub(super) scenario: &'a Scenario,
     pub(super) folder: &'a RunFolder,
     pub(super) cluster: &'a Arc<Cluster>,
@@ -44,6 +55,16 @@ struct Remains {
     index: u64,
 }
 
+/// What the tool learns on the way to the restore.
+#[derive(Default)]
+struct Notes {
+    facts: RecoveryFacts,
+    /// The cluster id of a restore that should have been refused.
+    unused_restore: Option<String>,
+    /// Orders that awaited their payment in the data of the third cluster.
+    open_orders: Vec<Order>,
+}
+
 /// What the tool took from the old cluster besides its log and events.
 struct LastExport {
     at_ns: u64,
@@ -52,34 +73,24 @@ struct LastExport {
 }
 
 impl Rehearsal<'_> {
-    /// Replaces the cluster, and the `collectors` with those of the new one.
+    /// Replaces the cluster, and the `collectors` with those of the new one. A failure after that
+    /// is only noted in `aftermath`, because the checker may find its cause.
     ///
     /// # Errors
     /// A step failed, so there is no new cluster to check.
-    pub(super) async fn run(&self, collectors: &mut Collectors) -> anyhow::Result<()> {
-        let (cluster, nodes) = (self.cluster, self.nodes_in_turn());
-        let first = nodes[0];
-        let remains = match self.disaster.kind {
-            DisasterKind::LoseAll => self.back_up_and_cut_off(first).await?,
-            DisasterKind::LoseMajority => self.stop_minority(&nodes).await?,
-        };
-        sleep(self.disaster.lag.get()).await;
-        let exported = self.export_old_cluster(collectors, remains.index).await.context("exporting from the old cluster")?;
-        self.destroy().await?;
-
-        let floors = self.floors();
-        let (announced, ()) = tokio::join!(cluster.restore(first, &remains.source, &floors), self.wait_out_old_responses());
-        let announced = announced?;
-        let (kept_through, restored_ns) = (announced.kept_through, self.recorder().now_ns());
-        self.form_new_cluster(first).await?;
+    pub(super) async fn run(&self, collectors: &mut Collectors, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        let mut notes = Notes::default();
+        let (mut remains, exported) = self.lose_old_cluster(collectors, &mut notes).await?;
+        let (restored, ()) = tokio::join!(self.restore(&mut remains.source, &mut notes), self.wait_out_old_responses());
+        let (Restored { announced, bases }, floors) = restored?;
+        let (first, kept_through, restored_ns) = (self.first_node(), announced.kept_through, self.recorder().now_ns());
+        form_restored(self.cluster.nodes(), first).await?;
         let (head, entries) =
             audit::restore_entries(first, kept_through).await.context("reading the restore's audit records")?;
         let log = LogTail::after_restore(self.folder, kept_through, &entries).context("starting the new cluster's log.bin")?;
-        *collectors = Collectors::following(log, self.scenario, cluster, self.recorder(), self.folder)?;
+        *collectors = Collectors::following(log, self.scenario, self.cluster, self.recorder(), self.folder)?;
+        self.cluster.nodes().iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
 
-        self.open_successors().await?;
-        nodes.iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
-        restore::verify_lost_serials(self.market, kept_through).await?;
         let is_cursor_lost = exported.cursor.from_index > kept_through + 1;
         let facts = RestoreFacts {
             announced,
@@ -91,7 +102,42 @@ impl Rehearsal<'_> {
             new_audit_head: Some(head),
             lost_cursor: if is_cursor_lost { resume_watch(first, exported.cursor).await } else { None },
         };
-        facts.write(self.folder).context("writing restore.json")
+        notes.facts.bases = bases;
+        // A guard may end the run during the steps, and the files are already the new cluster's.
+        notes.facts.write_with(&facts, self.folder).context("writing restore.json")?;
+        aftermath.note(self.take_steps(kept_through, &mut notes.facts.steps).await.context("after the restore"));
+        aftermath.note(self.complicate_after_restore(&mut notes).await.context("bringing the old cluster back"));
+        notes.facts.write_with(&facts, self.folder).context("writing restore.json")
+    }
+
+    async fn lose_old_cluster(&self, collectors: &mut Collectors, notes: &mut Notes) -> anyhow::Result<(Remains, LastExport)> {
+        let remains = match self.disaster.kind {
+            DisasterKind::LoseAll => self.back_up_and_cut_off(notes).await?,
+            DisasterKind::LoseMajority => self.stop_minority(&self.nodes_in_turn()).await?,
+        };
+        let (tried, ()) = tokio::join!(self.complicate_during_lag(&remains.source, notes), sleep(self.disaster.lag.get()));
+        tried?;
+        let node = self.cluster.nodes().iter().find(|node| node.is_running()).context("no node is running")?;
+        self.note_ceilings(node, &mut notes.facts).await?;
+        let exported =
+            self.export_old_cluster(node, collectors, remains.index).await.context("exporting from the old cluster")?;
+        self.destroy().await?;
+        Ok((remains, exported))
+    }
+
+    /// Makes the data directory of the first node. Also returns the floors that it was given.
+    async fn restore(
+        &self,
+        source: &mut RestoreSource,
+        notes: &mut Notes,
+    ) -> anyhow::Result<(Restored, BTreeMap<String, u64>)> {
+        self.complicate_before_restore(source, notes).await?;
+        if self.disaster.kind == DisasterKind::LoseAll {
+            self.cluster.nodes().iter().try_for_each(|node| node.use_new_storage(Storage::New))?;
+        }
+        let terms =
+            RestoreTerms { floors: self.floors(), hold: self.disaster.hold, unused_restore: notes.unused_restore.take() };
+        Ok((self.cluster.restore(self.first_node(), source, &terms).await?, terms.floors))
     }
 
     fn recorder(&self) -> &Recorder {
@@ -106,6 +152,10 @@ impl Rehearsal<'_> {
         nodes
     }
 
+    fn first_node(&self) -> &Node {
+        self.nodes_in_turn()[0]
+    }
+
     fn record(&self, stage: FaultStage, node: &Node) -> anyhow::Result<()> {
         let (at_ns, kind) = (self.recorder().now_ns(), self.disaster.kind.name().into());
         let event = FaultEvent { at_ns, fault: self.fault, stage, kind, node: node.id(), role: NodeRole::Unknown, term: 0 };
@@ -113,13 +163,37 @@ impl Rehearsal<'_> {
     }
 
     /// The archive gets one `lag` in which to extend the backup.
-    async fn back_up_and_cut_off(&self, node: &Node) -> anyhow::Result<Remains> {
+    async fn back_up_and_cut_off(&self, notes: &mut Notes) -> anyhow::Result<Remains> {
+        let node = self.first_node();
+        self.wait_for_leases(node).await?;
+        self.complicate_before_backup(notes).await?;
         let acknowledged = read_index(node).await?;
         let backed_up = node.back_up().await?;
         sleep(self.disaster.lag.get()).await;
         let target = node.cut_off_backups()?;
         let archived = archived_through(&target, backed_up).context("listing the archive")?;
         Ok(Remains { source: RestoreSource::Backup(target), index: acknowledged.max(archived) })
+    }
+
+    /// A restore has no ceiling to go by until the leader has recorded the first.
+    async fn wait_for_leases(&self, node: &Node) -> anyhow::Result<()> {
+        let leased = async {
+            while self.scenario.cluster.has_serial_leases() && list_series(node).await?.series.iter().any(|it| it.ceiling == 0)
+            {
+                sleep(limits::STATUS_INTERVAL).await;
+            }
+            Ok(())
+        };
+        timeout(limits::FORM_DEADLINE, leased).await.context("a series got no serial lease")?
+    }
+
+    async fn note_ceilings(&self, node: &Node, facts: &mut RecoveryFacts) -> anyhow::Result<()> {
+        if self.scenario.cluster.has_serial_leases() {
+            for series in list_series(node).await?.series {
+                facts.note_ceiling(series.series_code, series.ceiling);
+            }
+        }
+        Ok(())
     }
 
     /// Stops the largest minority in order, so that each survivor keeps what it has applied.
@@ -138,8 +212,12 @@ impl Rehearsal<'_> {
     }
 
     /// The load goes on, so the export ends a moment before the cluster does.
-    async fn export_old_cluster(&self, collectors: &mut Collectors, audit_from: u64) -> anyhow::Result<LastExport> {
-        let node = self.cluster.nodes().iter().find(|node| node.is_running()).context("no node is running")?;
+    async fn export_old_cluster(
+        &self,
+        node: &Node,
+        collectors: &mut Collectors,
+        audit_from: u64,
+    ) -> anyhow::Result<LastExport> {
         let audit_hashes = audit::hashes(node, audit_from).await.context("reading the audit records")?;
         let at_ns = self.recorder().now_ns();
         let index = read_index(node).await?;
@@ -152,7 +230,7 @@ impl Rehearsal<'_> {
         Ok(LastExport { at_ns, audit_hashes, cursor })
     }
 
-    /// Kills the running nodes at once, and wipes their disks.
+    /// Kills the running nodes at once, and takes their disks away.
     async fn destroy(&self) -> anyhow::Result<()> {
         let running: Vec<&Node> = self.cluster.nodes().iter().filter(|node| node.is_running()).collect();
         for node in &running {
@@ -161,7 +239,7 @@ impl Rehearsal<'_> {
         }
         for node in running {
             node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
-            node.lose_disk()?;
+            self.take_disk(node)?;
             self.record(FaultStage::Effective, node)?;
         }
         Ok(())
@@ -180,36 +258,34 @@ impl Rehearsal<'_> {
         }
         sleep(limits::RESTORE_QUIET / 2).await;
     }
+}
 
-    async fn form_new_cluster(&self, restored: &Node) -> anyhow::Result<()> {
-        for node in self.cluster.nodes() {
-            node.start().await?;
-        }
-        for node in self.cluster.nodes() {
-            node.wait_ready(limits::READY_DEADLINE).await?;
-        }
-        restored.init_restored().await
+async fn start_all(nodes: &[Node]) -> anyhow::Result<()> {
+    for node in nodes {
+        node.start().await?;
     }
+    for node in nodes {
+        node.wait_ready(limits::READY_DEADLINE).await?;
+    }
+    Ok(())
+}
 
-    async fn open_successors(&self) -> anyhow::Result<()> {
-        let traffic = &self.scenario.traffic;
-        for sealed in &traffic.series {
-            if let Some(code) = self.disaster.successors.get(&sealed.code) {
-                restore::open_successor(self.market, sealed, code, traffic.payment_window).await?;
-            }
-        }
-        Ok(())
-    }
+async fn form_restored(nodes: &[Node], restored: &Node) -> anyhow::Result<()> {
+    start_all(nodes).await?;
+    restored.init_restored().await
+}
+
+/// The read is linearizable.
+async fn list_series(node: &Node) -> anyhow::Result<ListSeriesResponse> {
+    let read =
+        async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, node.admin_api().list_series(ListSeriesRequest {})).await??) };
+    Ok(read.await.with_context(|| format!("reading from node {}", node.id()))?.into_inner())
 }
 
 /// Makes a linearizable read. The node has then applied the returned index, which is at least that
 /// of every write acknowledged before.
 async fn read_index(node: &Node) -> anyhow::Result<u64> {
-    let read = async {
-        let listed = timeout(limits::ADMIN_DEADLINE, node.admin_api().list_series(ListSeriesRequest {})).await??;
-        listed.into_inner().mark.map(|mark| mark.read_index).context("the response has no index")
-    };
-    read.await.with_context(|| format!("reading from node {}", node.id()))
+    list_series(node).await?.mark.map(|mark| mark.read_index).context("the response has no index")
 }
 
 /// Returns `None` if the node gives no definite response.

@@ -1,0 +1,310 @@
+//! Backup, restore and recovery, made with the operator's commands.
+//!
+//! The new cluster reuses the nodes' configuration files, so it has the old ids, and clients reach
+//! it at the old addresses. It gets a backup target of its own.
+
+mod spare;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use serde::Deserialize;
+use tokio::process::Command;
+use toml::Table;
+
+use super::member_commands::{run_command, run_to_end, tls_arguments};
+use super::{Cluster, Node};
+use crate::history::Announcement;
+use crate::history::restore::{GapBasis, RecoveryStep};
+use crate::limits;
+use crate::scenario::{DisasterKind, Scenario, merge};
+
+pub(crate) use spare::Spare;
+
+/// The name of the backup target in its storage folder.
+pub(super) const TARGET: &str = "target";
+/// The folder of a target's audit segments.
+const ARCHIVE: &str = "audit";
+/// The name of a survivor's data directory once it is moved aside.
+pub(super) const SURVIVOR: &str = "survivor";
+
+/// A folder beside those of the nodes, which stands for a volume with a backup target.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Storage {
+    /// The old cluster's, where its nodes look for it.
+    Old,
+    /// The same folder, while they cannot reach it.
+    CutOff,
+    /// Whatever they wrote in its place meanwhile.
+    MountPoint,
+    New,
+    /// That of a cluster which is restored on the spare nodes.
+    Spare,
+}
+
+impl Storage {
+    fn within(self, nodes: &Path) -> PathBuf {
+        nodes.join(match self {
+            Self::Old => "backups",
+            Self::CutOff => "backups-cut-off",
+            Self::MountPoint => "backups-mount-point",
+            Self::New => "backups-new",
+            Self::Spare => "backups-spare",
+        })
+    }
+
+    /// Creates the folder of its target, and returns the setting that names it.
+    fn create(self, nodes: &Path) -> anyhow::Result<Table> {
+        let target = self.within(nodes).join(TARGET);
+        std::fs::create_dir_all(&target).with_context(|| format!("creating {}", target.display()))?;
+        let target = text(&target)?;
+        Ok(toml::toml! { backup.target = target })
+    }
+}
+
+/// What a new cluster is made from.
+pub(crate) enum RestoreSource {
+    /// A backup target.
+    Backup(PathBuf),
+    /// The data directories of stopped nodes.
+    Survivors(Vec<PathBuf>),
+}
+
+/// What the operator tells a restore besides its source.
+#[derive(Default)]
+pub(crate) struct RestoreTerms {
+    /// Without serial leases, a series that has no floor is sealed.
+    pub(crate) floors: BTreeMap<String, u64>,
+    pub(crate) hold: bool,
+    /// The cluster id of an earlier restore that was never started.
+    pub(crate) unused_restore: Option<String>,
+}
+
+impl RestoreTerms {
+    fn arguments(&self) -> impl Iterator<Item = String> {
+        let floors = self.floors.iter().map(|(series, floor)| format!("--floor={series}={floor}"));
+        let unused = self.unused_restore.iter().map(|id| format!("--unused-restore={id}"));
+        floors.chain(unused).chain(self.hold.then(|| "--hold".to_owned()))
+    }
+}
+
+/// The output of a restore.
+pub(crate) struct Restored {
+    pub(crate) announced: Announcement,
+    /// By series. An earlier release names none.
+    pub(crate) bases: BTreeMap<String, GapBasis>,
+}
+
+impl Restored {
+    fn parse(printed: &[u8]) -> anyhow::Result<Self> {
+        #[derive(Deserialize)]
+        struct Gap {
+            series: String,
+            basis: Option<GapBasis>,
+        }
+        #[derive(Deserialize)]
+        struct Gaps {
+            gaps: Vec<Gap>,
+        }
+        let parse = || {
+            let Gaps { gaps } = serde_json::from_slice(printed)?;
+            let bases = gaps.into_iter().filter_map(|gap| Some((gap.series, gap.basis?))).collect();
+            serde_json::from_slice(printed).map(|announced| Self { announced, bases })
+        };
+        parse().context("parsing the output of the restore")
+    }
+}
+
+/// The part of the output of `recover plan` that the tool compares.
+#[derive(Deserialize)]
+struct RecoveryPlan {
+    kept_through: u64,
+}
+
+/// The part of the output of `backup create` that the tool uses.
+#[derive(Deserialize)]
+struct CreatedBackup {
+    log_index: u64,
+}
+
+/// The scenario's settings for each node, with a backup target if its disaster needs one.
+pub(super) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<Table> {
+    let mut settings = scenario.cluster.config.clone();
+    if scenario.disaster.as_ref().is_some_and(|disaster| disaster.kind == DisasterKind::LoseAll) {
+        merge(&mut settings, &Storage::Old.create(&run.join("nodes"))?);
+    }
+    Ok(settings)
+}
+
+fn text(path: &Path) -> anyhow::Result<&str> {
+    path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
+}
+
+/// The last log index that a target's archive reaches from `index` without a gap, going by the
+/// names of its segments: `audit/FIRST-LAST-HASH`.
+pub(crate) fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
+    let files = match std::fs::read_dir(target.join(ARCHIVE)) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),
+        files => files?.collect::<Result<Vec<_>, _>>()?,
+    };
+    let mut segments: Vec<_> = files.iter().filter_map(|file| segment_span(file.file_name().to_str()?)).collect();
+    segments.sort_unstable();
+    Ok(segments.into_iter().fold(index, |end, (first, last)| if first <= end + 1 { end.max(last) } else { end }))
+}
+
+/// Returns `None` for an unfinished upload, which has a suffix after its hash.
+fn segment_span(name: &str) -> Option<(u64, u64)> {
+    let (first, rest) = name.split_once('-')?;
+    let (last, _) = rest.split_once('-').filter(|(_, hash)| blake3::Hash::from_hex(hash).is_ok())?;
+    Some((first.parse().ok()?, last.parse().ok()?))
+}
+
+impl Node {
+    /// Runs `backup create` against this node, and returns the backup's log index.
+    pub(crate) async fn back_up(&self) -> anyhow::Result<u64> {
+        let target = self.storage(Storage::Old)?.join(TARGET);
+        let printed = self.operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin]).await?;
+        let created: CreatedBackup = serde_json::from_slice(&printed).context("parsing the output of `backup create`")?;
+        Ok(created.log_index)
+    }
+
+    /// Moves the backup target out of all nodes' reach, possibly in the middle of a write. Returns
+    /// its new path.
+    pub(crate) fn cut_off_backups(&self) -> anyhow::Result<PathBuf> {
+        let unreachable = self.storage(Storage::CutOff)?;
+        std::fs::rename(self.storage(Storage::Old)?, &unreachable).context("moving the backup target")?;
+        Ok(unreachable.join(TARGET))
+    }
+
+    /// Undoes [`Self::cut_off_backups`] as a mount would, and returns the target's path.
+    pub(crate) fn reconnect_backups(&self) -> anyhow::Result<PathBuf> {
+        let reachable = self.storage(Storage::Old)?;
+        if reachable.exists() {
+            std::fs::rename(&reachable, self.storage(Storage::MountPoint)?).context("hiding the mount point's contents")?;
+        }
+        std::fs::rename(self.storage(Storage::CutOff)?, &reachable).context("moving the backup target back")?;
+        Ok(reachable.join(TARGET))
+    }
+
+    /// Gives this node a new backup target, from its next start.
+    pub(crate) fn use_new_storage(&self, storage: Storage) -> anyhow::Result<()> {
+        self.reconfigure(&storage.create(self.nodes_folder()?)?)
+    }
+
+    /// Moves the data directory of this stopped node aside, and returns its new path.
+    pub(crate) fn move_data_aside(&self) -> anyhow::Result<PathBuf> {
+        ensure!(!self.is_running(), "cannot move the data of node {} while it is running", self.id());
+        let (data, aside) = (self.data()?, self.data()?.with_file_name(SURVIVOR));
+        std::fs::rename(data, &aside).with_context(|| format!("moving {}", data.display()))?;
+        Ok(aside)
+    }
+
+    /// Runs `init` against this node, which was restored.
+    pub(crate) async fn init_restored(&self) -> anyhow::Result<()> {
+        let timeout = format!("{}s", limits::FORM_DEADLINE.as_secs());
+        self.operate(&["init", "--admin", &self.address().admin, "--timeout", &timeout]).await.map(drop)
+    }
+
+    /// Runs `backup restore` into this node's data directory. Returns `None` if it is refused.
+    pub(crate) async fn restore_unless_refused(&self, target: &Path) -> anyhow::Result<Option<Restored>> {
+        let local = self.local()?;
+        let (mut command, shown) =
+            self.command(&["backup", "restore", text(target)?, "--config", text(&local.files.config)?])?;
+        let output = run_to_end(&mut command, &shown, &local.journal, limits::RESTORE_COMMAND_DEADLINE).await?;
+        if output.status.code() == Some(RecoveryStep::REFUSED) {
+            return Ok(None);
+        }
+        let said = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "`{shown}` failed with {}: {}", output.status, said.trim());
+        Restored::parse(&output.stdout).map(Some)
+    }
+
+    fn nodes_folder(&self) -> anyhow::Result<&Path> {
+        self.local()?.files.directory.parent().context("the node's folder has no parent")
+    }
+
+    fn storage(&self, storage: Storage) -> anyhow::Result<PathBuf> {
+        Ok(storage.within(self.nodes_folder()?))
+    }
+
+    fn settings(&self) -> anyhow::Result<Table> {
+        let path = &self.local()?.files.config;
+        let file = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        toml::from_str(&file).with_context(|| format!("parsing {}", path.display()))
+    }
+
+    /// Merges `changes` into the node's configuration file.
+    fn reconfigure(&self, changes: &Table) -> anyhow::Result<()> {
+        let mut settings = self.settings()?;
+        merge(&mut settings, changes);
+        self.write_settings(&settings)
+    }
+
+    fn write_settings(&self, settings: &Table) -> anyhow::Result<()> {
+        let path = &self.local()?.files.config;
+        std::fs::write(path, toml::to_string_pretty(settings)?).with_context(|| format!("writing {}", path.display()))
+    }
+
+    /// Runs the node's program with its planted bug, if any, and returns the output.
+    async fn operate(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
+        let (mut command, shown) = self.command(arguments)?;
+        run_command(&mut command, &shown, &self.local()?.journal, limits::RESTORE_COMMAND_DEADLINE).await
+    }
+
+    /// Also returns the command as errors show it.
+    fn command(&self, arguments: &[&str]) -> anyhow::Result<(Command, String)> {
+        let local = self.local()?;
+        let mut command = local.binaries.node_command();
+        command.args(arguments).args(["--output", "json"]).current_dir(&local.files.directory);
+        command.args(tls_arguments(local.files.admin_tls_dir.as_deref()));
+        Ok((command, format!("stampede {}", arguments.join(" "))))
+    }
+}
+
+impl Cluster {
+    /// Makes the data directory of a new cluster's first node.
+    ///
+    /// # Errors
+    /// A command failed, or `recover apply` did not keep what `recover plan` had said.
+    pub(crate) async fn restore(&self, node: &Node, source: &RestoreSource, terms: &RestoreTerms) -> anyhow::Result<Restored> {
+        let mut planned = None;
+        let mut arguments = match source {
+            RestoreSource::Backup(target) => vec!["backup", "restore", text(target)?],
+            RestoreSource::Survivors(directories) => {
+                let mut from = Vec::new();
+                for directory in directories {
+                    from.extend(["--from", text(directory)?]);
+                }
+                let printed = node.operate(&[&["recover", "plan"], &from[..]].concat()).await?;
+                let plan: RecoveryPlan = serde_json::from_slice(&printed).context("parsing the output of `recover plan`")?;
+                planned = Some(plan.kept_through);
+                [&["recover", "apply", "--confirm", &self.name], &from[..]].concat()
+            }
+        };
+        let terms: Vec<String> = terms.arguments().collect();
+        arguments.extend(terms.iter().map(String::as_str));
+        arguments.extend(["--config", text(&node.local()?.files.config)?]);
+        let restored = Restored::parse(&node.operate(&arguments).await?)?;
+        let kept = restored.announced.kept_through;
+        let planned = planned.unwrap_or(kept);
+        ensure!(kept == planned, "`recover apply` kept the log through index {kept}, but `recover plan` said {planned}");
+        Ok(restored)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn archive_ends_at_a_gap_or_an_unfinished_upload() {
+        let (target, hash) = (tempfile::tempdir().unwrap(), "07".repeat(32));
+        assert_eq!(archived_through(target.path(), 12).unwrap(), 12);
+        std::fs::create_dir(target.path().join(ARCHIVE)).unwrap();
+        for (first, last, suffix) in [(10, 19, ""), (20, 29, ""), (30, 39, "#1"), (40, 49, "")] {
+            std::fs::write(target.path().join(format!("{ARCHIVE}/{first:020}-{last:020}-{hash}{suffix}")), "").unwrap();
+        }
+        assert_eq!([8, 9, 12, 35].map(|index| archived_through(target.path(), index).unwrap()), [8, 29, 29, 35]);
+    }
+}

@@ -1,0 +1,108 @@
+//! Complications of a disaster: a third cluster with the same history, on the spare nodes.
+//!
+//! | when | old cluster alive | earlier restore | reverted disks |
+//! |---|---|---|---|
+//! | before the backup | | | copy the disks |
+//! | during the lag | try a restore | | |
+//! | before the restore | | restore, sell, kill | start, sell until halted |
+//! | after the restore | start, sell until halted | | |
+
+use anyhow::{Context, bail};
+use futures_util::future::try_join_all;
+
+use super::sales::{Seller, open_orders};
+use super::{Notes, Rehearsal, form_restored, start_all};
+use crate::cluster::{Node, RestoreSource, RestoreTerms, Storage};
+use crate::limits;
+use crate::scenario::Complication;
+
+impl Rehearsal<'_> {
+    pub(super) async fn complicate_before_backup(&self, notes: &mut Notes) -> anyhow::Result<()> {
+        let Some(complication) = self.disaster.complication else { return Ok(()) };
+        let spare = self.cluster.prepare_spare().context("preparing the spare nodes")?;
+        notes.open_orders = open_orders(self.first_node()).await?;
+        if complication == Complication::RevertedDisks {
+            for node in self.cluster.nodes() {
+                spare.copy_disk(node).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The target is cut off by now, so only its members can show that the old cluster is alive.
+    pub(super) async fn complicate_during_lag(&self, source: &RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+        if self.disaster.complication != Some(Complication::OldClusterAlive) {
+            return Ok(());
+        }
+        let RestoreSource::Backup(target) = source else { bail!("a complication needs a backup target") };
+        let node = self.cluster.spare()?.of(self.first_node());
+        node.use_new_storage(Storage::Spare)?;
+        let restored = node.restore_unless_refused(target).await?;
+        notes.facts.refused_beside_old = Some(restored.is_none());
+        notes.unused_restore = restored.map(|restored| restored.announced.cluster_id);
+        Ok(())
+    }
+
+    /// Wipes the disk of a node that is down, unless its cluster is to return.
+    pub(super) fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
+        match self.disaster.complication {
+            Some(Complication::OldClusterAlive) => self.cluster.spare()?.take_disk(node),
+            _ => node.lose_disk(),
+        }
+    }
+
+    pub(super) async fn complicate_before_restore(&self, source: &mut RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+        match self.disaster.complication {
+            Some(Complication::EarlierRestore) => self.restore_and_lose(source, notes).await.context("the earlier restore"),
+            Some(Complication::RevertedDisks) => {
+                *source = RestoreSource::Backup(self.first_node().reconnect_backups()?);
+                self.start_on_copies(notes).await.context("the cluster on reverted disks")
+            }
+            Some(Complication::OldClusterAlive) | None => Ok(()),
+        }
+    }
+
+    /// The old cluster returns while its target is still cut off, so it cannot know of the restore
+    /// and may sell. It must halt once it reaches the target.
+    pub(super) async fn complicate_after_restore(&self, notes: &mut Notes) -> anyhow::Result<()> {
+        let Some(complication @ Complication::OldClusterAlive) = self.disaster.complication else { return Ok(()) };
+        let nodes = self.cluster.spare()?.nodes();
+        start_all(nodes).await?;
+        let mut seller = Seller::new(nodes, self.scenario, complication, &notes.open_orders);
+        seller.sell_some(limits::SPARE_CUT_OFF).await;
+        self.first_node().reconnect_backups()?;
+        seller.sell_until_halted().await;
+        notes.facts.spare = Some(seller.into_facts());
+        kill_all(nodes).await
+    }
+
+    async fn restore_and_lose(&self, source: &RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+        let spare = self.cluster.spare()?;
+        let (nodes, first) = (spare.nodes(), spare.of(self.first_node()));
+        nodes.iter().try_for_each(|node| node.use_new_storage(Storage::Spare))?;
+        self.cluster.restore(first, source, &RestoreTerms::default()).await?;
+        form_restored(nodes, first).await?;
+        let mut seller = Seller::new(nodes, self.scenario, Complication::EarlierRestore, &notes.open_orders);
+        seller.sell_some(limits::SPARE_DEADLINE).await;
+        notes.facts.spare = Some(seller.into_facts());
+        self.note_ceilings(first, &mut notes.facts).await?;
+        kill_all(nodes).await
+    }
+
+    async fn start_on_copies(&self, notes: &mut Notes) -> anyhow::Result<()> {
+        let nodes = self.cluster.spare()?.nodes();
+        start_all(nodes).await?;
+        let mut seller = Seller::new(nodes, self.scenario, Complication::RevertedDisks, &notes.open_orders);
+        seller.sell_some(limits::SPARE_DEADLINE).await;
+        notes.facts.spare = Some(seller.into_facts());
+        kill_all(nodes).await
+    }
+}
+
+async fn kill_all(nodes: &[Node]) -> anyhow::Result<()> {
+    let kills = nodes.iter().map(|node| async {
+        node.kill().await?;
+        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("spare node {} survived SIGKILL", node.id()))
+    });
+    try_join_all(kills).await.map(drop)
+}

@@ -1,0 +1,125 @@
+//! Orders and payments for the third cluster of a disaster, one at a time and to each node in turn.
+//!
+//! The checker has no log of that cluster, so only what it answered counts. A call without a
+//! response told its client nothing, and is not repeated.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Context;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Response, Status};
+use tonic_types::StatusExt;
+
+use crate::client::issuance_client;
+use crate::cluster::Node;
+use crate::history::order_text;
+use crate::history::restore::{SpareFacts, SpareSale};
+use crate::host::network::Role;
+use crate::limits;
+use crate::proto::admin::ListOrdersRequest;
+use crate::proto::v1::{Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse};
+use crate::scenario::{Complication, Scenario, Series};
+
+/// The reason with which a halted cluster refuses a write (`issuance.proto`).
+const HALTED: &str = "CLUSTER_HALTED";
+
+/// Some of the orders that await their payment.
+pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
+    let states = vec![OrderState::AwaitingPayment.into()];
+    let request = ListOrdersRequest { page_size: limits::SPARE_OPEN_ORDERS_MAX, states, ..ListOrdersRequest::default() };
+    let listed = async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, node.admin_api().list_orders(request)).await??) };
+    Ok(listed.await.context("listing the open orders")?.into_inner().orders)
+}
+
+pub(super) struct Seller<'a> {
+    nodes: &'a [Node],
+    series: &'a Series,
+    account: String,
+    /// Orders from before the disaster. A halted cluster must refuse their payments too.
+    open_orders: &'a [Order],
+    turns: usize,
+    /// The nodes that have refused a call because the cluster had halted.
+    halted: BTreeSet<u16>,
+    facts: SpareFacts,
+}
+
+impl<'a> Seller<'a> {
+    pub(super) fn new(nodes: &'a [Node], scenario: &'a Scenario, complication: Complication, open_orders: &'a [Order]) -> Self {
+        let series = scenario.traffic.series.iter().max_by_key(|series| series.share.ppm()).expect("a scenario has a series");
+        let account = format!("{}spare", scenario.cluster.account_prefix());
+        let facts = SpareFacts { complication, sales: Vec::new(), halted: false, last_refusal: None };
+        Self { nodes, series, account, open_orders, turns: 0, halted: BTreeSet::new(), facts }
+    }
+
+    /// Returns after [`limits::SPARE_SALES`], or when the cluster has halted.
+    pub(super) async fn sell_some(&mut self, within: Duration) {
+        self.sell(limits::SPARE_SALES, within).await;
+    }
+
+    pub(super) async fn sell_until_halted(&mut self) {
+        self.sell(usize::MAX, limits::SPARE_DEADLINE).await;
+    }
+
+    pub(super) fn into_facts(self) -> SpareFacts {
+        self.facts
+    }
+
+    async fn sell(&mut self, sales: usize, within: Duration) {
+        let deadline = Instant::now() + within;
+        while !self.facts.halted && self.facts.sales.len() < sales && Instant::now() < deadline {
+            self.take_turn().await;
+            self.facts.halted = self.halted.len() == self.nodes.len();
+            sleep(limits::SPARE_ORDER_INTERVAL).await;
+        }
+    }
+
+    /// Pays an old order, and places and pays a new one.
+    async fn take_turn(&mut self) {
+        let (turn, nodes, open_orders) = (self.turns, self.nodes, self.open_orders);
+        self.turns += 1;
+        let node = &nodes[turn % nodes.len()];
+        if let Some(order) = open_orders.get(turn % open_orders.len().max(1)) {
+            self.pay(node, &order.order_id, order.amount_idr).await;
+        }
+        // No buyer of the load has such an id.
+        let order_id = order_text((u128::MAX - turn as u128).to_be_bytes());
+        let (account_id, series_code) = (self.account.clone(), self.series.code.clone());
+        let request = PlaceOrderRequest { order_id: order_id.clone(), account_id, series_code, quantity: 1 };
+        let address = node.address();
+        let mut portal = issuance_client(&address.client, &address.door.in_role(Role::Portal));
+        if let Some(placed) = self.call(node, portal.place_order(request)).await {
+            self.pay(node, &order_id, placed.amount_idr).await;
+        }
+    }
+
+    async fn pay(&mut self, node: &Node, order: &str, amount_idr: i64) {
+        let (gateway, payment_id, order_id) = ("midtrans".to_owned(), format!("spare-{order}"), order.to_owned());
+        let request = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, ..RecordPaymentRequest::default() };
+        let address = node.address();
+        let mut gateway = issuance_client(&address.client, &address.door.in_role(Role::Clerk));
+        let had_halted = !self.halted.is_empty();
+        let paid = self.call(node, gateway.record_payment(request)).await;
+        let Some(RecordPaymentResponse { receipt, serials: Some(serials), .. }) = paid else { return };
+        let is_after_halt = had_halted && receipt.is_some_and(|receipt| !receipt.replayed);
+        // A repeated payment shows the same serials.
+        if self.facts.sales.iter().all(|sale| sale.order != order) {
+            let (first_number, end_number) = (serials.first_number, serials.first_number + u64::from(serials.quantity));
+            let (order, series) = (order.to_owned(), serials.series_code);
+            self.facts.sales.push(SpareSale { order, series, first_number, end_number, is_after_halt });
+        }
+    }
+
+    async fn call<T>(&mut self, node: &Node, call: impl Future<Output = Result<Response<T>, Status>>) -> Option<T> {
+        let reason = match timeout(limits::ADMIN_DEADLINE, call).await {
+            Ok(Ok(response)) => return Some(response.into_inner()),
+            Ok(Err(status)) => status.get_details_error_info().map_or_else(|| status.message().to_owned(), |info| info.reason),
+            Err(_) => "no response".to_owned(),
+        };
+        if reason == HALTED {
+            self.halted.insert(node.id());
+        }
+        self.facts.last_refusal = Some(reason);
+        None
+    }
+}

@@ -1,0 +1,79 @@
+//! The steps of `docs/operate/after-a-restore.md`, and no others, taken under load.
+//!
+//! The output of each command is kept in `recovery.txt`, and V24 checks its exit code.
+
+use std::fs::File;
+use std::io::Write;
+use std::process::Output;
+
+use anyhow::Context;
+
+use super::Rehearsal;
+use crate::cluster::MemberCommands;
+use crate::history::restore::RecoveryStep;
+use crate::traffic::restore;
+
+struct Operator<'a> {
+    commands: &'a MemberCommands,
+    transcript: File,
+    steps: &'a mut Vec<RecoveryStep>,
+}
+
+impl Rehearsal<'_> {
+    pub(super) async fn take_steps(&self, kept_through: u64, steps: &mut Vec<RecoveryStep>) -> anyhow::Result<()> {
+        let (market, root) = (self.market, self.folder.root().canonicalize()?);
+        let commands = self.cluster.member_commands().context("a disaster needs nodes that the tool started")?;
+        let transcript = File::create(root.join("recovery.txt")).context("creating recovery.txt")?;
+        let mut operator = Operator { commands, transcript, steps };
+
+        self.open_successors().await?;
+        restore::verify_lost_serials(market, kept_through).await?;
+        operator.recover(&["status"]).await?;
+        restore::redeem_receipts(market, kept_through, self.seed).await?;
+        if self.disaster.hold {
+            operator.recover(&["resume"]).await?;
+        }
+        restore::catch_up(market, kept_through, self.seed).await?;
+
+        let statement = self.folder.statement();
+        let recorded_by_command = restore::write_statement(market, &statement, self.epoch_ms)?;
+        let output = commands.reconcile(&statement.canonicalize()?, &self.cluster.addresses()).await?;
+        drop(recorded_by_command);
+        operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
+
+        let payouts = root.join("payouts.csv");
+        let has_payouts = restore::write_payouts(market, &payouts)?;
+        let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
+        // The traffic has payments for orders that nobody ever places.
+        operator.recover(&["finish", payouts, "--refund-waiting"]).await?;
+        let status = operator.recover(&["status"]).await?;
+        std::fs::write(self.folder.recovery_status(), status).context("writing the recovery's status")?;
+        restore::close_recovery(market, kept_through).await
+    }
+
+    async fn open_successors(&self) -> anyhow::Result<()> {
+        let traffic = &self.scenario.traffic;
+        for sealed in &traffic.series {
+            if let Some(code) = self.disaster.successors.get(&sealed.code) {
+                restore::open_successor(self.market, sealed, code, traffic.payment_window).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Operator<'_> {
+    /// Returns the command's standard output.
+    async fn recover(&mut self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
+        let output = self.commands.recover(arguments).await?;
+        self.note(format!("recover {}", arguments[0]), &output)?;
+        Ok(output.stdout)
+    }
+
+    fn note(&mut self, command: String, Output { status, stdout, stderr }: &Output) -> anyhow::Result<()> {
+        let said = [stdout, stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+        let written = writeln!(self.transcript, "$ stampede {command}\n{said}{status}\n");
+        self.steps.push(RecoveryStep { command, exit: status.code() });
+        written.context("writing recovery.txt")
+    }
+}

@@ -1,0 +1,58 @@
+//! The built-in disasters, shortened and with light traffic.
+//!
+//! Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
+
+use serde_json::{Value, json};
+use stampede_chaos::history::RunFolder;
+use stampede_chaos::scenario::Scenario;
+
+use crate::scenarios_hold::{base, run_scenario};
+use crate::support::shared;
+
+/// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
+fn rehearse(name: &str, changes: &str) -> Value {
+    let _machine = shared();
+    let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
+    built_in.retain(|key, _| ["cluster", "disaster"].contains(&key));
+    // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
+    let traffic = "traffic = { think_time_max = '5s', payment_window = '6s' }";
+    let scenario = base().with(&built_in.to_string()).with(traffic).with("disaster.at = '1s'").with(changes);
+    let (_folder, run) = run_scenario(&scenario.phases("3s", "10s", "2s"));
+    serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap()).unwrap()
+}
+
+fn commands(restore: &Value) -> Vec<&str> {
+    restore["steps"].as_array().unwrap().iter().map(|step| step["command"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn restore_from_backup_continues_above_the_lease() {
+    let restore = rehearse("restore-from-backup", "cluster.config.backup.lease_stamps_min = 100");
+    assert_eq!(restore["bases"]["EM1"], "lease", "{restore}");
+    assert_eq!(commands(&restore), ["recover status", "reconcile", "recover finish", "recover status"]);
+}
+
+#[test]
+fn recovery_from_a_lost_majority_holds_traffic_and_loses_only_what_it_announces() {
+    let restore = rehearse("lose-majority", "");
+    assert_eq!(restore["bases"], json!({ "EM1": "floor", "EM2": "sealed" }), "{restore}");
+    assert!(commands(&restore).contains(&"recover resume"), "{restore}");
+}
+
+#[test]
+fn old_cluster_prevents_a_restore_or_halts_after_it() {
+    let restore = rehearse("restore-beside-old", "");
+    assert!(restore["refused_beside_old"] == true && restore["spare"]["halted"] == true, "{restore}");
+}
+
+#[test]
+fn second_restore_continues_above_the_first() {
+    let restore = rehearse("restore-twice", "");
+    assert!(restore["bases"]["EM1"] == "lease" && restore["spare"]["sales"][0].is_object(), "{restore}");
+}
+
+#[test]
+fn cluster_on_reverted_disks_halts_and_is_restored_with_sealed_series() {
+    let restore = rehearse("revert-all-disks", "");
+    assert!(restore["bases"]["EM1"] == "sealed" && restore["spare"]["halted"] == true, "{restore}");
+}
