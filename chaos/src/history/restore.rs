@@ -123,7 +123,7 @@ pub(crate) struct RecoveryFacts {
 pub(crate) struct SpareFacts {
     pub(crate) complication: Complication,
     pub(crate) sales: Vec<SpareSale>,
-    /// Every node refused a call because the cluster had halted.
+    /// So many nodes reported their halt that the others were no majority.
     pub(crate) halted: bool,
     /// Why the last call failed, if one did.
     pub(crate) last_refusal: Option<String>,

@@ -3,10 +3,10 @@
 //! The checker has no log of that cluster, so only what it answered counts. A call without a
 //! response told its client nothing, and is not repeated.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
@@ -20,9 +20,6 @@ use crate::limits;
 use crate::proto::admin::ListOrdersRequest;
 use crate::proto::v1::{Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse};
 use crate::scenario::{Complication, Scenario, Series};
-
-/// The reason with which a halted cluster refuses a write (`issuance.proto`).
-const HALTED: &str = "CLUSTER_HALTED";
 
 /// Some of the orders that await their payment.
 pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
@@ -39,8 +36,6 @@ pub(super) struct Seller<'a> {
     /// Orders from before the disaster. A halted cluster must refuse their payments too.
     open_orders: &'a [Order],
     turns: usize,
-    /// The nodes that have refused a call because the cluster had halted.
-    halted: BTreeSet<u16>,
     facts: SpareFacts,
 }
 
@@ -49,7 +44,7 @@ impl<'a> Seller<'a> {
         let series = scenario.traffic.series.iter().max_by_key(|series| series.share.ppm()).expect("a scenario has a series");
         let account = format!("{}spare", scenario.cluster.account_prefix());
         let facts = SpareFacts { complication, sales: Vec::new(), halted: false, last_refusal: None };
-        Self { nodes, series, account, open_orders, turns: 0, halted: BTreeSet::new(), facts }
+        Self { nodes, series, account, open_orders, turns: 0, facts }
     }
 
     /// Returns after [`limits::SPARE_SALES`], or when the cluster has halted.
@@ -69,9 +64,20 @@ impl<'a> Seller<'a> {
         let deadline = Instant::now() + within;
         while !self.facts.halted && self.facts.sales.len() < sales && Instant::now() < deadline {
             self.take_turn().await;
-            self.facts.halted = self.halted.len() == self.nodes.len();
+            self.facts.halted = self.has_halted().await;
             sleep(limits::SPARE_ORDER_INTERVAL).await;
         }
+        if self.facts.halted {
+            for _ in self.nodes {
+                self.take_turn().await;
+            }
+        }
+    }
+
+    /// Nodes halt one by one, and a majority of the others may go on meanwhile.
+    async fn has_halted(&self) -> bool {
+        let statuses = join_all(self.nodes.iter().map(Node::status_patiently)).await;
+        statuses.iter().flatten().filter(|status| status.fork.is_some()).count() * 2 >= self.nodes.len()
     }
 
     /// Pays an old order, and places and pays a new one.
@@ -88,7 +94,7 @@ impl<'a> Seller<'a> {
         let request = PlaceOrderRequest { order_id: order_id.clone(), account_id, series_code, quantity: 1 };
         let address = node.address();
         let mut portal = issuance_client(&address.client, &address.door.in_role(Role::Portal));
-        if let Some(placed) = self.call(node, portal.place_order(request)).await {
+        if let Some(placed) = self.call(portal.place_order(request)).await {
             self.pay(node, &order_id, placed.amount_idr).await;
         }
     }
@@ -98,10 +104,9 @@ impl<'a> Seller<'a> {
         let request = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, ..RecordPaymentRequest::default() };
         let address = node.address();
         let mut gateway = issuance_client(&address.client, &address.door.in_role(Role::Clerk));
-        let had_halted = !self.halted.is_empty();
-        let paid = self.call(node, gateway.record_payment(request)).await;
+        let paid = self.call(gateway.record_payment(request)).await;
         let Some(RecordPaymentResponse { receipt, serials: Some(serials), .. }) = paid else { return };
-        let is_after_halt = had_halted && receipt.is_some_and(|receipt| !receipt.replayed);
+        let is_after_halt = self.facts.halted && receipt.is_some_and(|receipt| !receipt.replayed);
         // A repeated payment shows the same serials.
         if self.facts.sales.iter().all(|sale| sale.order != order) {
             let (first_number, end_number) = (serials.first_number, serials.first_number + u64::from(serials.quantity));
@@ -110,15 +115,12 @@ impl<'a> Seller<'a> {
         }
     }
 
-    async fn call<T>(&mut self, node: &Node, call: impl Future<Output = Result<Response<T>, Status>>) -> Option<T> {
+    async fn call<T>(&mut self, call: impl Future<Output = Result<Response<T>, Status>>) -> Option<T> {
         let reason = match timeout(limits::ADMIN_DEADLINE, call).await {
             Ok(Ok(response)) => return Some(response.into_inner()),
             Ok(Err(status)) => status.get_details_error_info().map_or_else(|| status.message().to_owned(), |info| info.reason),
             Err(_) => "no response".to_owned(),
         };
-        if reason == HALTED {
-            self.halted.insert(node.id());
-        }
         self.facts.last_refusal = Some(reason);
         None
     }
