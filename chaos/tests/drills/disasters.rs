@@ -16,7 +16,9 @@ fn rehearse(name: &str, changes: &str) -> Value {
     built_in.retain(|key, _| ["cluster", "disaster"].contains(&key));
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
     let traffic = "traffic = { think_time_max = '5s', payment_window = '6s' }";
-    let scenario = base().with(&built_in.to_string()).with(traffic).with("disaster.at = '1s'").with(changes);
+    // So that even this light traffic loses voids, settlements and stampings.
+    let shares = "traffic.shares = { void = '20%', stamp = '40%' }";
+    let scenario = base().with(&built_in.to_string()).with(traffic).with(shares).with("disaster.at = '1s'").with(changes);
     let (_folder, run) = run_scenario(&scenario.phases("3s", "10s", "2s"));
     serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap()).unwrap()
 }

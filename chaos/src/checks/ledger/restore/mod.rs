@@ -16,6 +16,7 @@ use crate::history::restore::{GapBasis, RecoveryFacts, RecoveryStep};
 use crate::history::{ReconcileRun, RestoreFacts};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{LoggedCommand, describe, order_text, series_text};
+use crate::proto::admin::recovery_command::Command;
 
 /// The reasons with which a watcher's cursor from another history is refused.
 const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
@@ -25,7 +26,7 @@ const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
 pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Claim]) -> Option<Finding> {
     let mut finding = Finding::of(Invariant::Restore);
     let Some(loss) = &evidence.loss else {
-        let (index, command) = replay.restore_commands.first()?;
+        let (index, command) = replay.restore_commands.first().or_else(|| recovery_beginnings(replay).next())?;
         finding
             .violated(&[], Some(*index), || format!("there was no restore, but the log has: {}", describe::command(command)));
         return Some(finding);
@@ -75,8 +76,14 @@ fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
     }
 }
 
-/// The first command after the kept history is the one mark of the restore, and all serials are
-/// skipped before any client's command.
+fn recovery_beginnings(replay: &Replay) -> impl Iterator<Item = &(u64, LoggedCommand)> {
+    let is_begin =
+        |command: &LoggedCommand| matches!(command, LoggedCommand::Recovery(it) if matches!(**it, Command::Begin(_)));
+    replay.recovery_starts.iter().filter(move |(_, command)| is_begin(command))
+}
+
+/// The first command after the kept history is the one mark of the restore. All serials are skipped,
+/// and the recovery begins, before any client's command.
 fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &RestoreFacts, finding: &mut Finding) {
     let (announced, log) = (&restore.announced, &evidence.log);
     let restored_at = announced.restored_at_index;
@@ -93,11 +100,12 @@ fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &Resto
     let is_skip = |(_, command): &(u64, LoggedCommand)| matches!(command, LoggedCommand::SkipSerials { .. });
     let commands = &replay.restore_commands;
     let is_as_announced = commands.split_first().is_some_and(|(first, rest)| is_mark(first) && rest.iter().all(is_skip));
-    let last_index = commands.last().map_or(0, |(index, _)| *index);
-    let entries = (announced.kept_through.saturating_add(1)..=last_index).filter_map(|index| log.entry(index));
-    let since_kept: usize = entries.map(|entry| entry.commands as usize).sum();
+    let last_index = commands.iter().chain(recovery_beginnings(replay)).map(|(index, _)| *index).max().unwrap_or(0);
+    let written = announced.kept_through.saturating_add(1)..=last_index;
+    let starts = replay.recovery_starts.iter().filter(|(index, _)| written.contains(index)).count();
+    let since_kept: usize = written.filter_map(|index| log.entry(index)).map(|entry| entry.commands as usize).sum();
     finding.checked += 1;
-    if !is_as_announced || since_kept != commands.len() {
+    if !is_as_announced || since_kept != commands.len() + starts || recovery_beginnings(replay).count() > 1 {
         finding.violated(&[], Some(restored_at), || {
             format!("the kept history is not followed by the restore's mark at index {restored_at} and its gaps alone")
         });
