@@ -66,3 +66,9 @@ pub(crate) const BACKUP_IDENTITY_BYTES_MAX: u64 = 1024 * 1024;
 pub(crate) const BACKUP_PROGRESS_BYTES_MIN: u64 = 32 * 1024 * 1024;
 /// Shortest replay whose progress is shown.
 pub(crate) const BACKUP_PROGRESS_ENTRIES_MIN: u64 = 10_000;
+/// Wait of a restore for the response of an old member. All are asked at once.
+pub(crate) const RESTORE_PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How far a restore point may lie ahead of this machine's clock, which may be slow.
+pub(crate) const RESTORE_CLOCK_TOLERANCE: Duration = Duration::from_secs(5 * 60);
+/// Archived records that `recover` adds to the survivors' history. They are held in memory.
+pub(crate) const RECOVER_CONTINUATION_BYTES_MAX: usize = 256 * 1024 * 1024;

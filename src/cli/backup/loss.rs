@@ -1,23 +1,54 @@
-//! Floors, and the report of what is lost, for `backup restore` and `recover`.
+//! Flags that `backup restore` and `recover` share, and their report of what is lost.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
 
-use crate::cli::output::{self, Format, Record};
+use super::IdentityArg;
+use crate::cli::output::{self, Format, Record, note};
 use crate::domain::SeriesCode;
 use crate::domain::restore::SeriesGap;
 use crate::input;
 use crate::input::typed;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
-use crate::operations::restore::{Floors, Loss, Restored};
+use crate::operations::restore::{Floors, Loss, Options, Restored};
 
+/// The flags that a plan has too.
 #[derive(Debug, Args)]
-pub(super) struct FloorArgs {
+pub(super) struct EvidenceArgs {
     /// Keep selling a series from this number instead of sealing it; may be repeated. The number
-    /// must be above every one that the old cluster issued, or a serial is sold twice
+    /// must be above every one that the old cluster issued, or a serial is sold twice. Serial
+    /// leases make it unnecessary
     #[arg(long = "floor", value_name = "SERIES=NUMBER", value_parser = parse_floor)]
     floors: Vec<(SeriesCode, u64)>,
+    /// Promise that the cluster of an earlier restore never ran; may be repeated
+    #[arg(long = "unused-restore", value_name = "CLUSTER_ID", value_parser = parse_cluster_id)]
+    unused_restores: Vec<String>,
+    #[command(flatten)]
+    identity: IdentityArg,
+}
+
+/// The flags of a command that makes a cluster.
+#[derive(Debug, Args)]
+pub(super) struct StartArgs {
+    /// Refuse orders, payments, stampings and voids until `stampede recover resume`
+    #[arg(long)]
+    hold: bool,
+    /// Make a copy that can never sell or stamp. It marks no target, and the old cluster may run
+    #[arg(long, conflicts_with = "hold")]
+    rehearsal: bool,
+    /// New file for the audit lines that are not kept; their receipts and payouts go next to it
+    /// [default: discarded.jsonl in the new data directory]
+    #[arg(long = "discarded", value_name = "FILE")]
+    discarded_file: Option<PathBuf>,
+}
+
+fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
+    let id = uuid::Uuid::parse_str(input::unquote(text)).map_err(|_| "must be the cluster_id that the restore printed")?;
+    Ok(id.to_string())
 }
 
 fn parse_floor(text: &str) -> Result<(SeriesCode, u64), String> {
@@ -27,8 +58,8 @@ fn parse_floor(text: &str) -> Result<(SeriesCode, u64), String> {
     Ok((series, number))
 }
 
-impl FloorArgs {
-    pub(super) fn floors(&self) -> Result<Floors, Failure> {
+impl EvidenceArgs {
+    pub(super) fn options(&self) -> Result<Options, Failure> {
         let mut floors = Floors::new();
         for (series, floor) in &self.floors {
             if let Some(other) = floors.insert(*series, *floor).filter(|other| other != floor) {
@@ -36,27 +67,48 @@ impl FloorArgs {
                 return Err(Failure::new(Code::Usage, message, "give one --floor for each series"));
             }
         }
-        Ok(floors)
+        let (unused_restores, identities) = (self.unused_restores.clone(), self.identity.read()?);
+        Ok(Options { floors, unused_restores, identities, ..Options::default() })
+    }
+}
+
+impl StartArgs {
+    pub(super) fn add_to(&self, options: Options) -> Options {
+        Options {
+            holds_traffic: self.hold,
+            is_rehearsal: self.rehearsal,
+            discarded_file: self.discarded_file.clone(),
+            ..options
+        }
     }
 }
 
 /// Prints `record` with the loss added, and explains the loss on standard error.
 pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
     let (kept, time) = (loss.kept.position().index, loss.kept.totals.ledger_time.0);
+    let at_least = |count: u64| match format {
+        Format::Table => json!(format!("{count} known, and an unknown number that left no record")),
+        _ => json!(count),
+    };
     record.extend([
         ("old_cluster_id", json!(loss.old_cluster_id)),
         ("kept_through", json!(kept)),
         ("kept_through_at_ms", json!(time)),
         ("kept_audit_head", json!(loss.kept.meta.audit_head.to_string())),
-        ("discarded_entries", json!(loss.discarded_entries)),
-        ("discarded_payments", json!(loss.discarded_payments)),
+        ("discarded_entries", at_least(loss.discarded_entries)),
+        ("discarded_payments", at_least(loss.discarded_payments)),
         ("orders_awaiting_payment", json!(loss.kept.totals.orders_awaiting_payment)),
+        ("revocations_repeated", json!(loss.revocations.len())),
+        ("earlier_restores", json!(loss.earlier_restores)),
+        ("ceilings_proven", json!(loss.doubt.is_none())),
+        ("knows_all_series", json!(loss.terms.knows_all_series)),
+        ("needs_new_key", json!(loss.terms.needs_new_key)),
     ]);
-    let gaps = loss.gaps.iter().map(describe_gap).collect();
+    let gaps = loss.gaps.iter().map(|gap| describe_gap(loss, gap)).collect();
     if format == Format::Table {
         output::print_record(format, record);
         output::print_line("");
-        output::print_records(format, &["series", "first_number", "end_number", "sealed"], gaps);
+        output::print_records(format, &["series", "first_number", "end_number", "sealed", "basis"], gaps);
     } else {
         record.push(("gaps", output::array(gaps)));
         output::print_record(format, record);
@@ -66,33 +118,79 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
          The numbers from first_number up to end_number may be in buyers' hands, and are never issued.",
         output::date(time).unwrap_or_default()
     ));
+    if let Some(doubt) = &loss.doubt {
+        note!("A series without a --floor is sealed, because {doubt}.");
+    }
+    for id in &loss.unknown_restores {
+        note!("The earlier restore {id} may have sold any series. If it never ran, repeat this with --unused-restore {id}.");
+    }
+    if loss.terms.needs_new_key {
+        note!("A new series needs a newly generated serial key first, so that none of its codes can exist already.");
+    }
 }
 
-fn describe_gap(gap: &SeriesGap) -> Vec<(&'static str, Value)> {
+fn describe_gap(loss: &Loss, gap: &SeriesGap) -> Vec<(&'static str, Value)> {
     vec![
         ("series", json!(gap.series.as_str())),
         ("first_number", json!(gap.gap.first)),
         ("end_number", json!(gap.gap.end)),
         ("sealed", json!(gap.is_sealed)),
+        ("basis", json!(loss.basis(gap))),
     ]
 }
 
 /// Prints a finished restore, and the steps that remain.
 pub(super) fn print_restored(format: Format, mut record: Record, restored: &Restored, config: &Config) {
+    let Restored { cluster_id, restored_at_index, loss } = restored;
+    let path = |path: &Option<PathBuf>| json!(path.as_ref().map(|path| path.display().to_string()));
     record.extend([
-        ("cluster_id", json!(restored.cluster_id)),
+        ("cluster_id", json!(cluster_id)),
         ("data_dir", json!(config.node.data_dir.display().to_string())),
-        ("restored_at_index", json!(restored.restored_at_index)),
+        ("restored_at_index", json!(restored_at_index)),
+        ("traffic_held", json!(loss.terms.holds_traffic)),
+        ("rehearsal", json!(loss.terms.is_rehearsal)),
+        ("marked_targets", json!(loss.marked_targets)),
+        ("discarded_file", path(&loss.files.records)),
+        ("receipts_file", path(&loss.files.receipts)),
+        ("payouts_file", path(&loss.files.payouts)),
     ]);
-    print_loss(format, record, &restored.loss);
+    print_loss(format, record, loss);
+    if let Some(file) = &loss.files.records {
+        note!("The known writes that are not kept are in {}. Copy it, and any file below, to a safe place.", file.display());
+    }
+    if let Some(file) = &loss.files.receipts {
+        note!("To put their sales and stampings back, run `stampede recover receipts {}` after init.", file.display());
+    }
+    if let Some(file) = &loss.files.payouts {
+        note!("Their refunds were paid out, so add `--payouts {}` to `stampede recover finish`.", file.display());
+    }
+    warn_of_owner(config);
+    let first = if loss.terms.is_rehearsal {
+        "Keep portals and gateways away from this rehearsal, which can never sell or stamp."
+    } else {
+        "Make sure that no old node can start again, and that backup.target is a new location."
+    };
     output::note_lines(&format!(
         "Next, as docs/operate/disaster-recovery.md describes:\n  \
-         1. Make sure that no old node can start again, and give backup.target a new location.\n  \
-         2. Start node {} on this directory, and the other members on empty ones.\n  \
+         1. {first}\n  \
+         2. Start node {} on this directory, and the other members on empty ones: restore no other node.\n  \
          3. Run `stampede init` on node {0}.\n  \
-         4. Open a new series for each sealed one, and record the lost payments again.",
+         4. Run `stampede recover status`, which lists what is left to do (docs/operate/after-a-restore.md).",
         config.node.id
     ));
+}
+
+/// Under `sudo` the new files belong to root. The serial key, or a folder above, shows the node's user.
+fn warn_of_owner(config: &Config) {
+    let (dir, owner) = (&config.node.data_dir, |path: &Path| Some(path.metadata().ok()?.uid()));
+    let around = [Some(config.serials.key_file.as_path()), Some(dir), dir.parent()];
+    let user = around.into_iter().flatten().filter_map(owner).find(|user| *user != 0);
+    if let Some(user) = user.filter(|_| owner(&dir.join("NODE")) == Some(0)) {
+        note!(
+            "warning: the new files belong to root; if the node runs as user {user}, run `chown -R {user} {}`",
+            dir.display()
+        );
+    }
 }
 
 #[cfg(test)]

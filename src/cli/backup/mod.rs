@@ -63,7 +63,8 @@ pub(super) enum BackupCommand {
     ///
     /// Run it for one node, with that node's configuration. Then start all members, and run
     /// `stampede init` on that node. Writes after the restore point are lost, so every series is
-    /// sealed unless it has a --floor. If the command is interrupted, run it again.
+    /// sealed unless it has a serial lease or a --floor. The target is marked, which halts the old
+    /// cluster: to practise, add --rehearsal. If the command is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
     /// End the serial leases in a target that is gone for good

@@ -8,11 +8,12 @@ use serde_json::json;
 
 use super::Steps;
 use super::compare::{self, CompareArgs};
-use super::loss::{self, FloorArgs};
+use super::loss::{self, EvidenceArgs, StartArgs};
 use crate::cli::help::examples;
 use crate::cli::ledger::recovery;
 use crate::cli::output::{self, Format, Record, note};
 use crate::cli::{ConfigArgs, Global, configuration};
+use crate::operations::backup::location::Location;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::restore::NewNode;
 use crate::operations::restore::survivors::{Directories, Survivor, Survivors};
@@ -32,7 +33,8 @@ pub(crate) enum RecoverCommand {
     ///
     /// Run it for one node, with that node's configuration; its data directory must be empty, so
     /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
-    /// series is sealed unless it has a --floor. If the command is interrupted, run it again.
+    /// series is sealed unless it has a serial lease or a --floor. If the command is interrupted,
+    /// run it again.
     Apply(ApplyArgs),
     #[command(flatten)]
     AfterRestore(recovery::AfterRestoreCommand),
@@ -47,8 +49,12 @@ pub(crate) struct SourceArgs {
     /// its serials too
     #[arg(long = "discard", value_name = "DIR")]
     discarded: Vec<PathBuf>,
+    /// Backup target of the old cluster, whose archive and lease log are used too; may be repeated
+    /// [default: the one with the ledger's serial leases, and backup.target if it is the old cluster's]
+    #[arg(long = "target", value_name = "TARGET")]
+    targets: Vec<Location>,
     #[command(flatten)]
-    floors: FloorArgs,
+    evidence: EvidenceArgs,
 }
 
 #[derive(Debug, Args)]
@@ -57,6 +63,8 @@ pub(crate) struct ApplyArgs {
     source: SourceArgs,
     #[command(flatten)]
     config: ConfigArgs,
+    #[command(flatten)]
+    start: StartArgs,
     /// Accept the loss that `recover plan` shows, confirming with the old cluster's name
     #[arg(long, value_name = "CLUSTER_NAME")]
     confirm: Option<String>,
@@ -72,8 +80,8 @@ pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), 
 }
 
 async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
-    let (floors, survivors) = (args.floors.floors()?, open(args).await?);
-    let planned = survivors.plan(&floors)?;
+    let (options, survivors) = (args.evidence.options()?, open(args).await?);
+    let planned = survivors.plan_with(&args.targets, &options, &Steps::default()).await?;
     loss::print_loss(format, describe(format, &survivors), &planned);
     let name = &survivors.best().node.identity.cluster_name;
     note!("To accept this, run `stampede recover apply` with the same flags, --config and --confirm {name}.");
@@ -81,7 +89,7 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
 }
 
 async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
-    let (config, floors) = (configuration::load(&args.config)?.config, args.source.floors.floors()?);
+    let (config, options) = (configuration::load(&args.config)?.config, args.start.add_to(args.source.evidence.options()?));
     let (node, survivors) = (NewNode::of(&config)?, open(&args.source).await?);
     let name = &survivors.best().node.identity.cluster_name;
     if args.confirm.as_ref() != Some(name) {
@@ -92,7 +100,7 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
             format!("read `stampede recover plan`, then add --confirm {name}"),
         ));
     }
-    let restored = survivors.recover(&node, &floors, &Steps::default()).await?;
+    let restored = survivors.recover_with(&node, &args.source.targets, &options, &Steps::default()).await?;
     loss::print_restored(format, describe(format, &survivors), &restored, &config);
     Ok(())
 }

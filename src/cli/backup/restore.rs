@@ -1,9 +1,11 @@
 //! `backup restore`: writes the first data directory of a new cluster.
 
+use std::path::PathBuf;
+
 use clap::Args;
 use serde_json::json;
 
-use super::loss::{self, FloorArgs};
+use super::loss::{self, EvidenceArgs, StartArgs};
 use super::{Steps, TargetArg, inspect};
 use crate::cli::{ConfigArgs, Global, configuration};
 use crate::domain::LedgerTime;
@@ -13,7 +15,7 @@ use crate::operations::backup::catalog;
 use crate::operations::backup::target::Target;
 use crate::operations::exit::Failure;
 use crate::operations::restore::NewNode;
-use crate::operations::restore::from_backup::{self, RestorePoint, Source};
+use crate::operations::restore::from_backup::{self, BackupOptions, RestorePoint, Source};
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
@@ -24,19 +26,27 @@ pub(crate) struct RestoreArgs {
     #[command(flatten)]
     config: ConfigArgs,
     #[command(flatten)]
-    floors: FloorArgs,
+    evidence: EvidenceArgs,
+    #[command(flatten)]
+    start: StartArgs,
     /// Keep the history only up to this time, such as 2024-09-02T14:00:00+07:00
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "through")]
     until: Option<LedgerTime>,
     /// Keep the history only up to this log index
     #[arg(long, value_name = "LOG_INDEX", value_parser = typed::log_index)]
     through: Option<u64>,
-    /// Restore the backup alone, without the archived audit records that follow it
+    /// Keep only the backup, and discard the archived audit records that follow it
     #[arg(long)]
     no_archive: bool,
     /// Require that the backup is of the cluster with this id
     #[arg(long, value_name = "ID")]
     cluster_id: Option<String>,
+    /// Replay the whole history, instead of starting from the files of a verified backup
+    #[arg(long)]
+    full_replay: bool,
+    /// Data directory of a stopped old node, whose records are evidence too; may be repeated
+    #[arg(long = "from", value_name = "DIR")]
+    survivors: Vec<PathBuf>,
 }
 
 /// Requires an offset or a zone, because a wrong guess would lose hours of orders.
@@ -50,15 +60,17 @@ fn parse_time(text: &str) -> Result<LedgerTime, String> {
 }
 
 pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
-    let (config, floors) = (configuration::load(&args.config)?.config, args.floors.floors()?);
+    let (config, options) = (configuration::load(&args.config)?.config, args.start.add_to(args.evidence.options()?));
     let node = NewNode::of(&config)?;
-    let target = Target::open(&args.at.target)?;
+    let target = Target::open(&args.at.target)?.with_identities(options.identities.clone());
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
     let point = args.until.map(RestorePoint::Time).or(args.through.map(RestorePoint::Index)).unwrap_or(RestorePoint::End);
     let source = Source { target: &target, backup: &backup, point, with_archive: !args.no_archive };
-    let restored = from_backup::restore(&source, &node, &floors, &Steps::default()).await?;
-    loss::print_restored(global.output, vec![("backup", json!(backup.id))], &restored, &config);
+    let more = BackupOptions { is_full_replay: args.full_replay, survivors: args.survivors.clone() };
+    let restored = from_backup::restore_with(&source, &node, &options, &more, &Steps::default()).await?;
+    let record = vec![("backup", json!(backup.id)), ("started_from", json!(restored.loss.started_from))];
+    loss::print_restored(global.output, record, &restored, &config);
     Ok(())
 }
 

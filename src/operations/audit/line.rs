@@ -15,7 +15,7 @@ use crate::storage::codec::decode_audit_record;
 use crate::storage::{LogPosition, StorageError};
 
 /// Renders a record as one line, without the line break.
-pub(super) fn render_line(record: &[u8]) -> Result<String, StorageError> {
+pub(in crate::operations) fn render_line(record: &[u8]) -> Result<String, StorageError> {
     let decoded = decode_audit_record(record)?;
     let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } = &decoded;
     let mut line = json!({

@@ -9,6 +9,8 @@ mod recovery;
 mod saved;
 pub(crate) mod verify;
 
+pub(super) use line::render_line;
+
 use super::exit::{Code, Failure};
 use crate::storage::StorageError;
 use crate::storage::offline::VerifyError;

@@ -4,6 +4,9 @@
 //! Nothing is guessed. If the cluster already exists and only the configuration knows a node id,
 //! that node has lost its disk.
 
+use std::fs::OpenOptions;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -24,6 +27,8 @@ const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member
 const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy cluster without it; to add this machine as a \
                          new node, create a token with `stampede member add`, and start it on another, new directory with `stampede \
                          node --join TOKEN`";
+const RESTORE_ONE_NODE: &str = "a restore is run on one node only: keep the data directory that was restored last, empty those of \
+                                the other members, start all nodes, and run `stampede init` on the restored one";
 const USE_NEW_DIRECTORY: &str = "set node.data_dir to a new directory, and retry with the same --join TOKEN";
 
 /// Returns this node's data directory, bound to its cluster if it has one, and its advertised
@@ -41,6 +46,7 @@ pub(super) async fn resolve_identity(
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
     let path = config.node.data_dir.clone();
+    check_owner(&path)?;
     reject_unfinished_restore(&path).map_err(fatal::from_open_error)?;
     let found = DataDir::identity_at(&path).map_err(|error| fatal::of_storage(&error))?;
     if let (Some(found), Some(join)) = (&found, &join)
@@ -68,6 +74,16 @@ pub(super) async fn resolve_identity(
         }
         (id, ..) => Ok((open(&path, id, None).await?, at)),
     }
+}
+
+/// Names the owner of a directory that another user wrote, for example by a restore under `sudo`.
+fn check_owner(path: &Path) -> Result<(), Failure> {
+    let lock = path.join("LOCK");
+    let is_denied = OpenOptions::new().write(true).open(&lock).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+    let Some(stat) = lock.metadata().or_else(|_| path.metadata()).ok().filter(|_| is_denied) else { return Ok(()) };
+    let message = format!("failed to open {}: permission denied; it belongs to user {}", lock.display(), stat.uid());
+    let next = format!("give the data directory to the node's user, with `chown -R USER {}`", path.display());
+    Err(Failure::new(Code::StorageIo, message, next))
 }
 
 fn foreign_cluster(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
@@ -157,6 +173,15 @@ pub(super) fn banned(ban: Ban) -> Failure {
     match ban {
         Ban::Removed(message) => removed(message),
         Ban::Copied(message) | Ban::Foreign(message) => wrong_disk(message),
+    }
+}
+
+/// Like [`banned`]. A restored node that meets another cluster before `init` was not the only one
+/// to be restored.
+pub(super) fn banned_at(ban: Ban, awaits_init: bool) -> Failure {
+    match ban {
+        Ban::Foreign(message) if awaits_init => Failure { next: RESTORE_ONE_NODE.to_owned(), ..wrong_disk(message) },
+        ban => banned(ban),
     }
 }
 

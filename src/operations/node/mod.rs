@@ -288,7 +288,7 @@ async fn serve_until_stop(
             // A storage error is fatal, whichever request hit it.
             Ok(()) = storage_errors.changed() => false,
             reason = requests.next() => return Ok((reason, ports)),
-            ban = running.identity.banned() => return Err(join::banned(ban)),
+            ban = running.identity.banned() => return Err(join::banned_at(ban, running.node.restored_members().is_some())),
             failure = ports.failed() => return Err(failure),
             changed = changes.next() => changed.is_some(),
             _ = ticks.tick() => true,

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use super::Floors;
 use super::events::{Event, Serials};
+use super::evidence::is_executed;
 use super::survivors::{Directories, Survivor};
 use super::trail::Relation;
-use super::{Floors, LaterRecords};
+use crate::domain::restore::Discarded;
 use crate::domain::{LedgerTime, OrderId, SeriesCode};
 use crate::operations::exit::{Code, Failure};
 use crate::storage::LogPosition;
@@ -107,11 +109,13 @@ impl Comparison {
     }
 
     fn read_sales(&mut self) -> Result<(), Failure> {
-        let mut later = LaterRecords::default();
+        let mut later = Discarded::default();
         for (part, survivor) in self.parts.iter_mut().zip(&self.directories.all) {
             for record in survivor.records(part.first_index..survivor.end()) {
                 let record = record?;
-                later.note_other(&record);
+                for audited in record.body.commands().iter().filter(|audited| is_executed(audited)) {
+                    later.note(&audited.command, &audited.reply.outcome);
+                }
                 for (order, Serials { series, numbers }) in record.body.commands().iter().filter_map(Event::sale) {
                     part.sales.insert((series, numbers.start), (numbers.end, order));
                 }
@@ -124,7 +128,7 @@ impl Comparison {
         let all_series = || self.directories.all.iter().flat_map(|survivor| survivor.node.committed.series.values());
         for series in all_series() {
             let floor = self.floors.entry(series.code).or_default();
-            *floor = later.discarded.lowest_floor(series.code, series.next_number()).max(*floor);
+            *floor = later.lowest_floor(series.code, series.next_number()).max(*floor);
         }
         // A floor at the end seals a series, as no floor does.
         self.floors.retain(|code, floor| all_series().all(|series| series.code != *code || *floor < series.end_number()));

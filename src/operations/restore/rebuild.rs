@@ -3,15 +3,27 @@
 //! Each replayed entry writes its audit record again. The hash of the last one equals that of its
 //! source only if all records so far are equal, so one comparison verifies a whole page.
 
+use std::path::Path;
+
 use uuid::Uuid;
 
-use super::{Floors, LaterRecords, Loss, NewNode, Restored};
+use super::discarded::DiscardedWrites;
+use super::inquiry::Inquiry;
+use super::old_members::OldMember;
+use super::trail::Trail;
+use super::{Loss, NewNode, Restored};
+use crate::domain::recovery::RecoveryCommand;
 use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome};
+use crate::operations::backup::leases::{Chain, Successor, SuccessorSeries, Takeover, terms_of};
+use crate::operations::backup::manifest::Member;
+use crate::operations::backup::{Amount, Observer};
 use crate::operations::exit::{Code, Failure};
-use crate::planted::Bug;
+use crate::planted::{Bug, RestoreBug};
 use crate::proto::storage::VoterSet;
-use crate::storage::audit::AuditRecord;
+use crate::storage::audit::AuditBody;
+use crate::storage::cluster::ClusterOutcome;
 use crate::storage::codec::{corrupt, decode_audit_record};
+use crate::storage::data_dir::supported_level;
 use crate::storage::offline::{Committed, RestoredDir};
 use crate::storage::{
     AuditHash, ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LedgerStore as _, LogPosition, Membership,
@@ -30,11 +42,11 @@ pub enum RestorePoint {
 
 impl RestorePoint {
     /// Indexes and ledger times never fall, so the kept records are a prefix.
-    fn keeps(self, record: &AuditRecord) -> bool {
+    pub(super) fn keeps(self, log_index: u64, ledger_time: LedgerTime) -> bool {
         match self {
             Self::End => true,
-            Self::Index(index) => record.position.index <= index,
-            Self::Time(time) => record.ledger_time <= time,
+            Self::Index(index) => log_index <= index,
+            Self::Time(time) => ledger_time <= time,
         }
     }
 }
@@ -43,37 +55,72 @@ pub(super) struct Rebuild<'a> {
     node: &'a NewNode,
     pub(super) dir: RestoredDir,
     point: RestorePoint,
-    pub(super) later: LaterRecords,
+    has_passed_point: bool,
 }
 
 impl<'a> Rebuild<'a> {
-    pub(super) fn start(node: &'a NewNode, point: RestorePoint) -> Result<Self, Failure> {
+    /// Also has `inquiry` list the discarded writes.
+    pub(super) fn start(node: &'a NewNode, point: RestorePoint, inquiry: &mut Inquiry<'_>) -> Result<Self, Failure> {
+        let options = inquiry.options;
+        if (options.holds_traffic || options.is_rehearsal) && !has_recovery_rules() {
+            let message = "--hold and --rehearsal need feature level 2, which this program lacks";
+            return Err(Failure::new(Code::Usage, message, "use a newer version of stampede"));
+        }
         let dir = RestoredDir::create(&node.data_dir, node.node_id).map_err(failure)?;
-        Ok(Self { node, dir, point, later: LaterRecords::default() })
+        let file = options.discarded_file.clone().unwrap_or_else(|| dir.discarded_path().with_extension("jsonl"));
+        inquiry.evidence.writes = Some(DiscardedWrites::create(&file)?);
+        inquiry.unused_restores.extend(dir.attempts().map_err(failure)?);
+        Ok(Self { node, dir, point, has_passed_point: false })
+    }
+
+    /// Takes the checked ledger in `files` for the start of the history.
+    pub(super) fn start_from(self, files: &Path) -> Result<Self, Failure> {
+        Ok(Self { dir: self.dir.start_from(files).map_err(failure)?, ..self })
     }
 
     pub(super) fn meta(&self) -> LedgerMeta {
         self.dir.ledger().meta()
     }
 
+    /// The index after the last kept record so far.
+    pub(super) fn end(&self) -> u64 {
+        self.meta().applied.map_or(0, |applied| applied.index + 1)
+    }
+
+    pub(super) fn trail(&self) -> Trail<'static> {
+        let view = self.dir.ledger().view();
+        Trail::new(self.end(), move |from| view.audit_page(from), failure)
+    }
+
     /// Whether every record to keep has been fed.
     pub(super) fn has_reached_point(&self) -> bool {
         let applied = self.meta().applied.map(|applied| RestorePoint::Index(applied.index));
-        self.later.last_index > 0 || applied == Some(self.point)
+        self.has_passed_point || applied == Some(self.point)
     }
 
-    /// Applies the next records of the history, or takes note of those after the restore point.
-    /// `damaged` builds the error for records that the replay does not reproduce.
+    /// Applies the rest of `trail`, up to the restore point.
+    pub(super) async fn replay(&mut self, trail: &Trail<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+        observer.begin("replaying", Amount::Entries(trail.end - self.end()));
+        while self.end() < trail.end && !self.has_reached_point() {
+            let page = trail.page(self.end())?;
+            self.feed(&page, |error| trail.failure(error)).await?;
+            observer.advance(page.len() as u64);
+        }
+        Ok(())
+    }
+
+    /// Applies the next records of the history, up to the restore point. `damaged` builds the error
+    /// for records that the replay does not reproduce.
     pub(super) async fn feed(&mut self, records: &[Vec<u8>], damaged: impl Fn(StorageError) -> Failure) -> Result<(), Failure> {
         let (mut entries, mut last_kept) = (Vec::new(), None);
         for bytes in records {
             let record = decode_audit_record(bytes).map_err(&damaged)?;
-            if self.point.keeps(&record) {
-                entries.push(record.entry());
-                last_kept = Some((record.position.index, bytes));
-            } else {
-                self.later.note(&record);
+            if !self.point.keeps(record.position.index, record.ledger_time) {
+                self.has_passed_point = true;
+                break;
             }
+            entries.push(record.entry());
+            last_kept = Some((record.position.index, bytes));
         }
         let Some((index, bytes)) = last_kept else { return Ok(()) };
         self.dir.ledger().apply(entries).await.map_err(|error| match error {
@@ -91,53 +138,144 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
-    /// Appends the restore, its gaps and the new members, and completes the directory.
-    pub(super) async fn finish(self, old_cluster_id: &str, floors: &Floors) -> Result<Restored, Failure> {
-        let loss = Loss::new(old_cluster_id, self.kept().map_err(failure)?, &self.later, floors)?;
-        self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
-        let old_cluster = Uuid::parse_str(old_cluster_id).map_err(|error| {
-            Failure::new(
-                Code::VerificationFailed,
-                format!("the cluster id {old_cluster_id:?} is invalid: {error}"),
-                "use another source",
-            )
-        })?;
-        let time = loss.kept.totals.ledger_time;
-        let batch = |commands: &[Command]| EntryBody::Commands(CommandBatch::new(time, commands.to_vec()));
-        let mut bodies = Vec::new();
-        if loss.kept.meta.cluster.level < FeatureLevel::ONE {
-            let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::ONE };
-            bodies.push(EntryBody::Commands(CommandBatch::of_cluster(time, raise)));
+    pub(super) fn kept(&self) -> Result<Committed, Failure> {
+        let view = self.dir.ledger().view();
+        let series = view.all_series().map_err(failure)?.into_iter().map(|series| (series.code, series)).collect();
+        Ok(Committed { meta: self.meta(), totals: view.totals().map_err(failure)?, series })
+    }
+
+    /// Completes the inquiry, appends the restore, marks the targets, and completes the directory.
+    pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
+        let (mut loss, chain) = self.decide(&mut inquiry).await?;
+        let (cluster_id, term) = (Uuid::now_v7().to_string(), loss.kept.position().term + 1);
+        let restored_at_index = self.record_restore(term, &loss).await?;
+        let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
+        writes.write(&self.dir.ledger().view(), &self.node.keys)?;
+        if !loss.terms.is_rehearsal && has_recovery_rules() && !RestoreBug::RestoreLeavesNoMark.is_active() {
+            self.dir.note_attempt(&cluster_id).map_err(failure)?;
+            let Takeover { lease, marked, notes } = chain.take(&self.successor(&cluster_id, &loss)?).await?;
+            notes.iter().for_each(|note| inquiry.observer.note(&format!("warning: {note}")));
+            loss.marked_targets = marked;
+            if let Some(lease) = lease {
+                self.append_commands(term, &[RecoveryCommand::SetLeases(lease).into()]).await?;
+            }
         }
-        let last = loss.kept.position();
-        let restored_at_index = last.index + 1 + bodies.len() as u64;
-        bodies.push(batch(&[Command::RecordRestore { old_cluster: old_cluster.into_bytes(), at_ms: clock::unix_ms() }]));
-        if !Bug::RestoreSkipsSerialRule.is_active() {
-            bodies.extend(loss.commands.chunks(limits::BATCH_COMMANDS_MAX).map(batch));
-        }
-        bodies.push(EntryBody::Membership(self.membership()));
-        let entry = |(index, body)| CommittedEntry { position: LogPosition { term: last.term + 1, index }, body };
-        let replies = self.dir.ledger().apply((last.index + 1..).zip(bodies).map(entry).collect()).await.map_err(failure)?;
-        if let Some(refused) = replies.iter().flatten().find(|reply| matches!(reply.outcome, Outcome::Refused(_))) {
-            let message = format!("the ledger refused a command of the restore: {:?}", refused.outcome);
-            return Err(Failure::new(Code::Failed, message, "report this as a bug"));
-        }
-        let cluster_id = Uuid::now_v7().to_string();
+        let nodes = self.node.members.clone();
+        let voter_sets = vec![VoterSet { node_ids: nodes.iter().map(|node| node.node_id).collect() }];
+        self.append(term, EntryBody::Membership(Membership { voter_sets, nodes })).await?;
+        loss.files = writes.publish()?;
         self.dir.finish(&cluster_id, &self.node.cluster_name).await.map_err(failure)?;
         Ok(Restored { cluster_id, restored_at_index, loss })
     }
 
-    pub(super) fn kept(&self) -> Result<Committed, StorageError> {
-        let view = self.dir.ledger().view();
-        let series = view.all_series()?.into_iter().map(|series| (series.code, series)).collect();
-        Ok(Committed { meta: self.meta(), totals: view.totals()?, series })
+    async fn decide(&self, inquiry: &mut Inquiry<'_>) -> Result<(Loss, Chain), Failure> {
+        let kept = self.kept()?;
+        inquiry.evidence.members.extend(OldMember::all(&inquiry.cluster_id, kept.meta.members()));
+        inquiry.evidence.know_leases(kept.totals.recovery.leases.clone());
+        let is_rehearsal = inquiry.options.is_rehearsal
+            || kept.totals.recovery.terms.is_rehearsal
+            || inquiry.evidence.restores.iter().any(|terms| terms.is_rehearsal);
+        let own_target = self.node.backup_target.as_ref().filter(|_| !is_rehearsal);
+        let mut chain = inquiry.follow_leases(own_target, &self.trail(), &self.dir.scratch()).await?;
+        if !is_rehearsal {
+            inquiry.check_stopped(self.node, &chain).await?;
+            if has_recovery_rules() {
+                chain.probe().await;
+            }
+            inquiry.warn_of_configuration(self.node, &chain);
+        }
+        let mut leases = inquiry.weigh(&chain);
+        if !has_recovery_rules() {
+            leases.doubt = Some("this program lacks feature level 2".to_owned());
+        }
+        let loss = Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, inquiry.options)?;
+        self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
+        Ok((loss, chain))
     }
 
-    fn membership(&self) -> Membership {
-        let mut nodes = self.node.members.clone();
-        nodes.sort_by_key(|node| node.node_id);
-        Membership { voter_sets: vec![VoterSet { node_ids: nodes.iter().map(|node| node.node_id).collect() }], nodes }
+    /// Appends the restore, its gaps and its terms. Returns the log index of `RecordRestore`.
+    async fn record_restore(&self, term: u64, loss: &Loss) -> Result<u64, Failure> {
+        let old_cluster = Uuid::parse_str(&loss.old_cluster_id).map_err(|error| {
+            let message = format!("the cluster id {:?} is invalid: {error}", loss.old_cluster_id);
+            Failure::new(Code::VerificationFailed, message, "use another source")
+        })?;
+        let of_cluster = |command| EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command));
+        let level = supported_level().max(FeatureLevel::ONE);
+        if loss.kept.meta.cluster.level < level {
+            self.append(term, of_cluster(ClusterCommand::RaiseLevel { level })).await?;
+        }
+        let restored_at_index = self.end();
+        let record = Command::RecordRestore { old_cluster: old_cluster.into_bytes(), at_ms: clock::unix_ms() };
+        self.append_commands(term, &[record]).await?;
+        if !Bug::RestoreSkipsSerialRule.is_active() {
+            self.append_commands(term, &loss.commands).await?;
+        }
+        if has_recovery_rules() {
+            self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
+        }
+        for revocation in &loss.revocations {
+            self.append(term, of_cluster(*revocation)).await?;
+        }
+        Ok(restored_at_index)
     }
+
+    async fn append_commands(&self, term: u64, commands: &[Command]) -> Result<(), Failure> {
+        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        for batch in commands.chunks(limits::BATCH_COMMANDS_MAX) {
+            self.append(term, EntryBody::Commands(CommandBatch::new(time, batch.to_vec()))).await?;
+        }
+        Ok(())
+    }
+
+    /// Appends an entry of the restore, none of which may be refused.
+    async fn append(&self, term: u64, body: EntryBody) -> Result<(), Failure> {
+        let position = LogPosition { term, index: self.end() };
+        let replies = self.dir.ledger().apply(vec![CommittedEntry { position, body }]).await.map_err(failure)?;
+        let refusal = match replies.iter().flatten().find(|reply| matches!(reply.outcome, Outcome::Refused(_))) {
+            Some(refused) => format!("{:?}", refused.outcome),
+            // A cluster command has no reply.
+            None => match decode_audit_record(&self.trail().page(position.index)?[0]).map_err(failure)?.body {
+                AuditBody::Commands { cluster: Some(ClusterOutcome::Refused(refusal)), .. } => refusal.to_string(),
+                _ => return Ok(()),
+            },
+        };
+        Err(Failure::new(
+            Code::Failed,
+            format!("the ledger refused a command of the restore: {refusal}"),
+            "report this as a bug",
+        ))
+    }
+
+    /// Describes the new cluster, once its ledger has the gaps and `Begin`.
+    fn successor(&self, cluster_id: &str, loss: &Loss) -> Result<Successor, Failure> {
+        let Committed { totals, series, .. } = self.kept()?;
+        let mut series: Vec<_> = series.into_values().collect();
+        series.sort_by_key(|series| series.opened);
+        let series = series.iter().map(|it| SuccessorSeries {
+            terms: terms_of(it),
+            next_number: it.next_number(),
+            reserved: it.reserved,
+        });
+        let members = self.node.members.iter().cloned().map(|node| Member {
+            node_id: node.node_id,
+            peer_address: node.peer_address,
+            client_address: node.client_address,
+        });
+        Ok(Successor {
+            cluster_id: cluster_id.to_owned(),
+            cluster_name: self.node.cluster_name.clone(),
+            members: members.collect(),
+            series: series.collect(),
+            knows_all_series: loss.terms.knows_all_series,
+            revision: totals.recovery.leases.revision,
+            lease_stamps: self.node.lease_stamps,
+        })
+    }
+}
+
+/// It is false only in a process that stands in for an older program.
+fn has_recovery_rules() -> bool {
+    supported_level() >= FeatureLevel::TWO
 }
 
 /// Converts an error of the new directory.

@@ -1,21 +1,28 @@
 //! Recovery from the data directories that survive a lost majority or a fork.
 //!
-//! Only entries that a survivor knows to be committed are kept. A later leader may have replaced
-//! any other, and given its serial numbers to different orders. Every record that is not kept,
-//! of whichever history, is evidence against a floor.
+//! Only entries that a survivor or a backup target knows to be committed are kept. A later leader
+//! may have replaced any other, and given its serial numbers to different orders. Every record that
+//! is not kept, of whichever history, is evidence.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::evidence::{Continuation, Origin};
+use super::inquiry::Inquiry;
+use super::loss::Leases;
+use super::old_members::OldMember;
 use super::rebuild::{Rebuild, RestorePoint};
-use super::trail::Relation;
-use super::{Floors, LaterRecords, Loss, NewNode, Restored, source_failure};
-use crate::operations::backup::{Amount, Observer};
+use super::trail::{Relation, Trail};
+use super::{Floors, Loss, NewNode, Options, Restored, source_failure};
+use crate::domain::serial_keys;
+use crate::operations::backup::Observer;
+use crate::operations::backup::location::Location;
 use crate::operations::exit::{Code, Failure};
-use crate::proto::storage::{Fork, Integrity};
+use crate::proto::storage::{Fork, HaltCause, Integrity};
 use crate::storage::StorageError;
+use crate::storage::codec::corrupt;
 use crate::storage::log::integrity;
-use crate::storage::offline::StoppedNode;
+use crate::storage::offline::{ScratchDir, StoppedNode};
 
 pub struct Survivor {
     pub dir: PathBuf,
@@ -73,9 +80,14 @@ impl Directories {
         Ok(Self { all, integrity })
     }
 
-    /// Returns a directory whose node knew of a fork, and its evidence.
+    /// Returns each directory whose node had halted, and why.
+    fn halts(&self) -> impl Iterator<Item = (&Path, &Fork)> {
+        self.integrity.iter().filter_map(|(dir, read)| Some((dir.as_path(), read.as_ref().ok()?.fork.as_ref()?)))
+    }
+
+    /// Returns a directory whose node knew of a fork between nodes, and its evidence.
     pub(crate) fn recorded_fork(&self) -> Option<(&Path, &Fork)> {
-        self.integrity.iter().find_map(|(dir, read)| Some((dir.as_path(), read.as_ref().ok()?.fork.as_ref()?)))
+        self.halts().find(|(_, halt)| halt.cause() == HaltCause::Nodes)
     }
 
     /// Whether no node knew of a fork, or was still in repair.
@@ -103,6 +115,64 @@ impl Directories {
             return Ok(());
         };
         Err(Failure::new(Code::RefusedForSafety, message, next))
+    }
+
+    /// A log that a repair has cut reads cleanly, but its node remembers what it had synced.
+    fn check_nothing_synced_is_lost(&self, last_index: u64) -> Result<(), Failure> {
+        for (dir, record) in &self.integrity {
+            let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
+            if let Some(synced) = synced.filter(|synced| synced.index > last_index) {
+                let (dir, index) = (dir.display(), synced.index);
+                let message = format!("a floor cannot be checked: {dir} had synced log index {index}, which no directory has");
+                return Err(Failure::new(Code::RefusedForSafety, message, "leave out --floor to seal the series"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the other history of a recorded fork is among the directories.
+    fn check_fork_is_known(&self, relation: Relation) -> Result<(), Failure> {
+        let Some((dir, fork)) = self.recorded_fork().filter(|_| relation != Relation::Fork) else { return Ok(()) };
+        let message = format!(
+            "a floor cannot be checked against the other history: {} records a fork between nodes {} and {}",
+            dir.display(),
+            fork.node_id,
+            fork.other_node_id
+        );
+        let next = "find the other history with `stampede recover compare` and pass it with --discard, or leave out --floor to \
+                    seal the series";
+        Err(Failure::new(Code::RefusedForSafety, message, next))
+    }
+
+    /// Adds each record that is not kept, and each history that is known to be missing. `relation`
+    /// is the worst between the directories. The targets must have been read.
+    pub(super) fn add_evidence(&self, inquiry: &mut Inquiry<'_>, kept: &Trail<'_>, relation: Relation) -> Result<(), Failure> {
+        for survivor in &self.all {
+            let node = &survivor.node;
+            let origin = Origin { cluster_id: &node.identity.cluster_id, committed_index: survivor.committed_index() };
+            inquiry.evidence.read_trail(kept, &survivor.trail(survivor.end()), origin)?;
+            inquiry.evidence.members.extend(OldMember::all(origin.cluster_id, node.committed.meta.members()));
+        }
+        let last_index = inquiry.evidence.last_index.max(kept.end - 1);
+        let checks = [self.check_readable(), self.check_nothing_synced_is_lost(last_index), self.check_fork_is_known(relation)];
+        inquiry.evidence.unreadable.extend(checks.into_iter().filter_map(Result::err));
+        let has_read_a_target = inquiry.has_read_a_target();
+        for (dir, halt) in self.halts().filter(|(_, halt)| halt.cause() != HaltCause::Nodes && !has_read_a_target) {
+            let message =
+                format!("a floor cannot be checked: {} was halted by a backup target that was not read", dir.display());
+            let next = "pass that target with --target, or leave out --floor to seal the series";
+            inquiry.evidence.unreadable.push(Failure::new(Code::RefusedForSafety, message, next));
+            if halt.cause() == HaltCause::RestoredElsewhere {
+                inquiry.evidence.note_unknown_restore();
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the worst relation of any directory to the first.
+    pub(super) fn relation(&self) -> Result<Relation, Failure> {
+        let mut others = self.all.iter().skip(1);
+        others.try_fold(Relation::OneHistory, |worst, other| Ok(worst.max(self.all[0].overlap(other)?.relation)))
     }
 }
 
@@ -191,92 +261,103 @@ impl Survivors {
             })
     }
 
-    /// Reads each record that is not kept, once.
-    fn later_records(&self) -> Result<LaterRecords, Failure> {
-        let (all, first_lost) = (&self.directories.all, self.best().committed_index() + 1);
-        let mut later = LaterRecords::default();
-        for (nth, survivor) in all.iter().enumerate() {
-            let first = if nth == 0 { first_lost } else { survivor.first_not_in(&all[..nth])? };
-            for record in survivor.records(first..survivor.end()) {
-                let record = record?;
-                if nth < self.kept && record.position.index >= first_lost {
-                    later.note(&record);
-                } else {
-                    later.note_other(&record);
-                }
-            }
-        }
-        Ok(later)
-    }
-
-    /// A log that a repair has cut reads cleanly, but its node remembers what it had synced.
-    fn check_nothing_synced_is_lost(&self) -> Result<(), Failure> {
-        let last_index = self.directories.all.iter().map(|survivor| survivor.node.last_index()).max();
-        for (dir, record) in &self.directories.integrity {
-            let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
-            if let Some(synced) = synced.filter(|synced| Some(synced.index) > last_index) {
-                let (dir, index) = (dir.display(), synced.index);
-                let message = format!("a floor cannot be checked: {dir} had synced log index {index}, which no directory has");
-                return Err(Failure::new(Code::RefusedForSafety, message, "leave out --floor to seal the series"));
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks that no history is known to be missing from the evidence against a floor.
-    fn check_evidence(&self) -> Result<(), Failure> {
-        self.directories.check_readable()?;
-        self.check_nothing_synced_is_lost()?;
-        let Some((dir, fork)) = self.directories.recorded_fork().filter(|_| self.relation != Relation::Fork) else {
-            return Ok(());
-        };
-        let message = format!(
-            "a floor cannot be checked against the other history: {} records a fork between nodes {} and {}",
-            dir.display(),
-            fork.node_id,
-            fork.other_node_id
-        );
-        let next = "find the other history with `stampede recover compare` and pass it with --discard, or leave out --floor to \
-                    seal the series";
-        Err(Failure::new(Code::RefusedForSafety, message, next))
-    }
-
-    /// Returns what [`Self::recover`] would keep and give up.
+    /// Returns what [`Self::recover`] would keep and give up, by the directories alone.
     ///
     /// # Errors
     /// A floor is wrong or cannot be checked, or a record is unreadable.
     pub fn plan(&self, floors: &Floors) -> Result<Loss, Failure> {
-        if !floors.is_empty() {
-            self.check_evidence()?;
-        }
-        let best = &self.best().node;
-        Loss::new(&best.identity.cluster_id, best.committed.clone(), &self.later_records()?, floors)
+        let (best, options) = (self.best(), Options::with_floors(floors));
+        let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, &options, &());
+        self.directories.add_evidence(&mut inquiry, &self.kept_trail(), self.relation)?;
+        Loss::new(&inquiry.cluster_id, best.node.committed.clone(), &inquiry.evidence, Leases::none(), &options)
+    }
+
+    /// Like [`Self::plan`], with `targets` and those that the leases lead to. Writes to none.
+    pub(crate) async fn plan_with(
+        &self,
+        targets: &[Location],
+        options: &Options,
+        observer: &dyn Observer,
+    ) -> Result<Loss, Failure> {
+        let best = self.best();
+        let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, options, observer);
+        let work_dir = ScratchDir::default_parent().unwrap_or_else(std::env::temp_dir);
+        let later = self.inquire(&mut inquiry, targets, None, &work_dir).await?;
+        let kept = best.node.committed_after(&later).map_err(|error| best.failure(&error))?;
+        let chain = inquiry.follow_leases(None, &self.kept_trail(), &work_dir).await?;
+        let leases = inquiry.weigh(&chain);
+        Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, options)
     }
 
     /// Writes the data directory of `node`. Blocks the thread for a time proportional to the
     /// history.
     ///
     /// # Errors
-    /// As [`Self::plan`], or the history is damaged, `node` has another serial key, or its
-    /// directory is not empty. Nothing is left behind.
+    /// As [`Self::plan`], or the history is damaged, an old member is running, `node` has another
+    /// serial key, or its directory is not empty. Nothing usable is left behind.
     pub async fn recover(&self, node: &NewNode, floors: &Floors, observer: &dyn Observer) -> Result<Restored, Failure> {
-        let (best, plan) = (self.best(), self.plan(floors)?);
-        node.check_keys(plan.keys.iter().map(hex::encode), &format!("the ledger in {}", best.dir.display()))?;
-        let (mut next, last) = (0, best.committed_index());
-        let mut rebuild = Rebuild::start(node, RestorePoint::Index(last))?;
-        observer.begin("replaying", Amount::Entries(last + 1));
-        while next <= last {
-            let page = best.node.audit_page(next).map_err(|error| best.failure(&error))?;
-            rebuild.feed(&page, |error| best.failure(&error)).await?;
-            next += page.len() as u64;
-            observer.advance(page.len() as u64);
+        self.recover_with(node, &[], &Options::with_floors(floors), observer).await
+    }
+
+    pub(crate) async fn recover_with(
+        &self,
+        node: &NewNode,
+        targets: &[Location],
+        options: &Options,
+        observer: &dyn Observer,
+    ) -> Result<Restored, Failure> {
+        let best = self.best();
+        let (cluster_id, committed) = (&best.node.identity.cluster_id, &best.node.committed);
+        let keys = serial_keys::of_records(&committed.totals, committed.series.values().next());
+        node.check_keys(keys.iter().map(hex::encode), &format!("the ledger in {}", best.dir.display()))?;
+        let own_target = node.backup_target.as_ref().filter(|_| !options.is_rehearsal);
+        if !options.is_rehearsal {
+            node.probe.check_stopped(&OldMember::all(cluster_id, committed.meta.members()), &()).await?;
         }
-        if rebuild.meta().audit_head != plan.kept.meta.audit_head {
-            let cause = "its audit trail does not end at its stored head".to_owned();
-            return Err(best.failure(&StorageError::Corrupt { what: "the ledger".to_owned(), cause }));
+        let mut inquiry = Inquiry::new(cluster_id, options, observer);
+        let mut rebuild = Rebuild::start(node, RestorePoint::End, &mut inquiry)?;
+        let later = self.inquire(&mut inquiry, targets, own_target, &rebuild.dir.scratch()).await?;
+        rebuild.replay(&self.kept_trail(), observer).await?;
+        if rebuild.meta().audit_head != committed.meta.audit_head {
+            return Err(best.failure(&corrupt("the ledger", "its audit trail does not end at its stored head")));
         }
-        rebuild.later = self.later_records()?;
-        rebuild.finish(&plan.old_cluster_id, floors).await
+        rebuild.feed(&later, |error| best.failure(&error)).await?;
+        rebuild.finish(inquiry).await
+    }
+
+    fn kept_trail(&self) -> Trail<'_> {
+        self.best().trail(self.best().committed_index() + 1)
+    }
+
+    /// Collects the evidence, and returns the records in the targets that continue the kept ones.
+    async fn inquire(
+        &self,
+        inquiry: &mut Inquiry<'_>,
+        targets: &[Location],
+        own_target: Option<&Location>,
+        work_dir: &Path,
+    ) -> Result<Vec<Vec<u8>>, Failure> {
+        let (committed, kept) = (&self.best().node.committed, self.kept_trail());
+        // The target's history may be the one that the operator gives up.
+        inquiry.evidence.continuation = self.discarded().is_empty().then(|| Continuation::after(committed.meta.audit_head));
+        inquiry.evidence.know_leases(committed.totals.recovery.leases.clone());
+        for location in targets {
+            inquiry.read_given(&inquiry.open(location)?, &kept, work_dir).await?;
+        }
+        inquiry.follow_leases(own_target, &kept, work_dir).await?;
+        let continuation = inquiry.evidence.continuation.take();
+        if continuation.as_ref().is_some_and(|continuation| continuation.is_too_long) {
+            let next = "keep it all with `stampede backup restore TARGET`, and give it the directories with --from";
+            return Err(Failure::new(Code::RefusedForSafety, "the backup target knows far more than these directories", next));
+        }
+        if !inquiry.has_read_a_target() {
+            inquiry.observer.note(
+                "warning: no backup target was read; if the old cluster had one, pass --target, because it may know later sales \
+                 and earlier restores",
+            );
+        }
+        self.directories.add_evidence(inquiry, &kept, self.relation)?;
+        Ok(continuation.map(|continuation| continuation.records).unwrap_or_default())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Audit trails of stopped nodes: reading one in order, and finding where two of them part.
+//! Audit trails: reading one in order, and finding where two of them part.
 //!
 //! Equal terms and indexes prove nothing after a fork. But each record has the hash of the one
 //! before it, so trails that share a record share all earlier ones, and a bisection finds the last.
@@ -6,10 +6,82 @@
 use std::ops::Range;
 
 use super::survivors::Survivor;
+use crate::operations::backup::manifest::Backup;
+use crate::operations::backup::verify;
 use crate::operations::exit::Failure;
-use crate::storage::AuditHash;
 use crate::storage::audit::{AuditBody, AuditRecord};
 use crate::storage::codec::{corrupt, decode_audit_record};
+use crate::storage::ledger::snapshot::backup::OfflineLedger;
+use crate::storage::{AuditHash, StorageError};
+
+type ReadPage<'a> = dyn Fn(u64) -> Result<Vec<Vec<u8>>, StorageError> + 'a;
+
+/// The records of one history, from log index 0.
+pub(super) struct Trail<'a> {
+    /// The index after the last record.
+    pub(super) end: u64,
+    read: Box<ReadPage<'a>>,
+    failure: Box<dyn Fn(StorageError) -> Failure + 'a>,
+}
+
+impl<'a> Trail<'a> {
+    pub(super) fn new(
+        end: u64,
+        read: impl Fn(u64) -> Result<Vec<Vec<u8>>, StorageError> + 'a,
+        failure: impl Fn(StorageError) -> Failure + 'a,
+    ) -> Self {
+        Self { end, read: Box::new(read), failure: Box::new(failure) }
+    }
+
+    pub(super) fn of_backup(backup: &'a Backup, ledger: &'a OfflineLedger) -> Self {
+        Self::new(backup.manifest.state.log_index + 1, |from| ledger.audit_page(from), |error| verify::refused(backup, error))
+    }
+
+    /// Returns at least one record, from an index before the end.
+    pub(super) fn page(&self, from: u64) -> Result<Vec<Vec<u8>>, Failure> {
+        let mut page = (self.read)(from).map_err(&self.failure)?;
+        page.truncate(usize::try_from(self.end - from).unwrap_or(usize::MAX));
+        if page.is_empty() {
+            return Err(self.failure(corrupt("audit trail", format_args!("the record of log index {from} is missing"))));
+        }
+        Ok(page)
+    }
+
+    pub(super) fn failure(&self, error: StorageError) -> Failure {
+        (self.failure)(error)
+    }
+
+    pub(super) fn hash_at(&self, index: u64) -> Result<AuditHash, Failure> {
+        Ok(AuditHash::of(&self.page(index)?[0]))
+    }
+
+    pub(super) fn has(&self, index: u64, hash: AuditHash) -> Result<bool, Failure> {
+        Ok(index < self.end && self.hash_at(index)? == hash)
+    }
+
+    /// Returns the first of `indexes` at which this trail lacks another's record, or their end.
+    pub(super) fn first_lacked(
+        &self,
+        indexes: Range<u64>,
+        their_hash_at: impl Fn(u64) -> Result<AuditHash, Failure>,
+    ) -> Result<u64, Failure> {
+        let (mut shared, mut at_most) = (indexes.start, indexes.end.min(self.end));
+        while shared < at_most {
+            let middle = shared.midpoint(at_most);
+            if self.has(middle, their_hash_at(middle)?)? {
+                shared = middle + 1;
+            } else {
+                at_most = middle;
+            }
+        }
+        Ok(shared)
+    }
+
+    /// Returns the first index from which `other` lacks this trail's records.
+    pub(super) fn first_not_in(&self, other: &Trail<'_>) -> Result<u64, Failure> {
+        other.first_lacked(0..self.end, |index| self.hash_at(index))
+    }
+}
 
 /// The relation of two trails, from the best to the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +105,11 @@ impl Survivor {
     /// The index after the last entry, committed or not.
     pub(super) fn end(&self) -> u64 {
         self.node.last_index() + 1
+    }
+
+    /// The records before `end`.
+    pub(super) fn trail(&self, end: u64) -> Trail<'_> {
+        Trail::new(end, |from| self.node.audit_page(from), |error| self.failure(&error))
     }
 
     /// Reads the records of `indexes` page by page, and checks their chain.
@@ -81,11 +158,6 @@ impl Survivor {
             }
         }
         Ok(Overlap { relation: if agree { Relation::OneHistory } else { Relation::Divergence }, shared })
-    }
-
-    /// Returns the first index from which none of `others` has this trail's records.
-    pub(super) fn first_not_in<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> Result<u64, Failure> {
-        others.into_iter().try_fold(0, |first, other| Ok(first.max(self.overlap(other)?.shared)))
     }
 }
 

@@ -3,20 +3,28 @@
 //! `RESTORING` is created before anything else and removed after everything else, and no node
 //! starts while it exists. So a restore that is killed leaves nothing that could be used, and the
 //! next one starts over. One that fails removes what it wrote.
+//!
+//! `RESTORING` also lists the ids of the clusters that were about to be made here. A backup target
+//! may know such an id, and the list proves to the next restore that its cluster never ran.
 
-use std::fs;
+use std::fs::{self, File, OpenOptions};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use tokio::sync::oneshot;
 
 use crate::storage::data_dir::{self, DataDir, RESTORING};
-use crate::storage::files::{create_dir, create_dir_durably, io, list_dir, remove_dir, sync_dir};
+use crate::storage::files::{create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir};
+use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
+use crate::storage::ledger::{IndexFault, index_faults_of_checkpoint};
 use crate::storage::{LedgerStore as _, LogStore as _, LogWrite, MemoryBudget, RocksLedger, RocksLog, StorageError, Vote};
 
 const LOCK: &str = "LOCK";
 /// Entries that an unused directory may have. It may be the root of a file system.
 const UNUSED: [&str; 2] = [LOCK, "lost+found"];
 const SCRATCH: &str = "scratch";
+/// The start of the names of the files that list discarded writes.
+const DISCARDED: &str = "discarded";
 
 /// Returns whether a restore wrote this vote. It is for node 0, which does not exist.
 #[must_use]
@@ -46,7 +54,7 @@ impl RestoredDir {
         let lock = data_dir::lock(path)?;
         check_unused(path)?;
         let cleanup = Cleanup { path: path.to_owned(), existed, is_needed: true };
-        fs::write(path.join(RESTORING), "").map_err(io("create a file"))?;
+        open_marker(path)?;
         sync_dir(path)?;
         remove_contents(path)?;
         let data = DataDir::open_locked(path, node_id, lock)?;
@@ -64,6 +72,39 @@ impl RestoredDir {
     #[must_use]
     pub fn scratch(&self) -> PathBuf {
         self.data.path().join(SCRATCH)
+    }
+
+    /// The default file for discarded writes, without an extension.
+    pub(crate) fn discarded_path(&self) -> PathBuf {
+        self.data.path().join(DISCARDED)
+    }
+
+    /// Checks the indexes of the ledger in `files`, which its digest does not cover. Blocks.
+    pub(crate) fn index_faults(files: &Path) -> Result<Vec<IndexFault>, StorageError> {
+        index_faults_of_checkpoint(files)
+    }
+
+    /// Replaces the empty ledger with the checked one in `files`, a folder in [`Self::scratch`].
+    pub(crate) fn start_from(self, files: &Path) -> Result<Self, StorageError> {
+        // After an error these drop in reverse order, which is that of the fields.
+        let Self { data, cleanup, log, ledger } = self;
+        drop(ledger);
+        remove_dir(&data.ledger_path())?;
+        adopt_checkpoint(files, &data.ledger_path())?;
+        let ledger = data.open_ledger(MemoryBudget::default())?;
+        Ok(Self { log, ledger, cleanup, data })
+    }
+
+    /// Durably notes the id of the new cluster, before anything outside this directory learns it.
+    pub(crate) fn note_attempt(&self, cluster_id: &str) -> Result<(), StorageError> {
+        let mut marker = open_marker(self.data.path())?;
+        writeln!(marker, "{cluster_id}").and_then(|()| marker.sync_all()).map_err(io("write a file"))
+    }
+
+    /// The ids that unfinished restores into this directory have noted.
+    pub(crate) fn attempts(&self) -> Result<Vec<String>, StorageError> {
+        let marker = read_file(&self.data.path().join(RESTORING))?.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&marker).lines().map(str::to_owned).collect())
     }
 
     /// Makes the ledger durable, starts the log after it, and binds the directory to its cluster.
@@ -88,6 +129,10 @@ impl RestoredDir {
     }
 }
 
+fn open_marker(path: &Path) -> Result<File, StorageError> {
+    OpenOptions::new().create(true).append(true).open(path.join(RESTORING)).map_err(io("create a file"))
+}
+
 fn check_unused(path: &Path) -> Result<(), StorageError> {
     let names = list_dir(path)?;
     match names.iter().find(|name| !UNUSED.contains(&name.as_str())) {
@@ -100,7 +145,8 @@ fn check_unused(path: &Path) -> Result<(), StorageError> {
 
 /// Removes what a restore writes, except its marker and the lock.
 fn remove_contents(path: &Path) -> Result<(), StorageError> {
-    ["NODE", "NODE.tmp"].iter().try_for_each(|name| remove_file(&path.join(name)))?;
+    let is_ours = |name: &&String| ["NODE", "NODE.tmp"].contains(&name.as_str()) || name.starts_with(DISCARDED);
+    list_dir(path)?.iter().filter(is_ours).try_for_each(|name| remove_file(&path.join(name)))?;
     ["log", "ledger", "snapshots", SCRATCH].iter().try_for_each(|name| remove_dir(&path.join(name)))?;
     sync_dir(path)
 }
@@ -122,8 +168,9 @@ struct Cleanup {
 
 impl Drop for Cleanup {
     fn drop(&mut self) {
+        let lists_attempts = || self.path.join(RESTORING).metadata().is_ok_and(|marker| marker.len() > 0);
         // If anything stays, so does the marker, and the next restore removes it.
-        if self.is_needed && remove_contents(&self.path).is_ok() {
+        if self.is_needed && remove_contents(&self.path).is_ok() && !lists_attempts() {
             let _harmless = [RESTORING, LOCK].map(|name| remove_file(&self.path.join(name)));
             if !self.existed {
                 let _harmless = fs::remove_dir(&self.path);

@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::domain::ledger::payment_ids;
 use crate::domain::{Change, LedgerView as _, Order, OrderId, Overlay, PaymentName, Series, SeriesCode, Totals};
 use crate::limits;
-use crate::storage::codec::{corrupt, decode_entry};
+use crate::storage::codec::{corrupt, decode_audit_record, decode_entry};
 use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
 use crate::storage::{
     CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget, OpenError, RocksLedger,
@@ -95,6 +95,29 @@ impl StoppedNode {
     #[must_use]
     pub fn last_index(&self) -> u64 {
         self.first_unapplied_index() + self.unapplied.len() as u64 - 1
+    }
+
+    /// Returns the state after `later`, audit records that continue the committed entries.
+    pub(crate) fn committed_after(&self, later: &[Vec<u8>]) -> Result<Committed, StorageError> {
+        let (view, mut meta, mut series) = (self.ledger.view(), self.ledger.meta(), self.committed.series.clone());
+        let mut overlay = Overlay::new(&view);
+        let own = self.unapplied.iter().zip(self.first_unapplied_index()..=self.committed.position().index);
+        for bytes in own.map(|(bytes, _)| bytes).chain(later) {
+            let entry = decode_audit_record(bytes)?.entry();
+            let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
+            if applied.audit.value != *bytes {
+                return Err(corrupt(
+                    "ledger",
+                    format_args!("the replay of entry {} gives other results", entry.position.index),
+                ));
+            }
+            for edit in applied.edits {
+                if let Change::Series(changed) = edit.after {
+                    series.insert(changed.code, changed);
+                }
+            }
+        }
+        Ok(Committed { meta, totals: overlay.totals()?, series })
     }
 
     /// Returns an order as of [`Self::last_index`].

@@ -74,6 +74,12 @@ impl Cluster {
         put(metadata, CLUSTER_ID, &self.id);
         put(metadata, CLUSTER_NAME, &self.name);
     }
+
+    /// Writes the metadata of an `Identify` call to node `to` from a caller that has no node id.
+    pub(super) fn write_question(&self, metadata: &mut MetadataMap, to: u64) {
+        self.write_metadata(metadata);
+        put(metadata, TO_NODE_ID, &to.to_string());
+    }
 }
 
 fn put(metadata: &mut MetadataMap, key: &'static str, value: &str) {

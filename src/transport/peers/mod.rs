@@ -14,6 +14,7 @@ mod fault;
 mod identity;
 mod join;
 mod metrics;
+mod presence;
 mod probe;
 mod rejection;
 mod snapshot;
@@ -25,6 +26,7 @@ pub use fault::{Cause, Fault};
 pub use identity::{Ban, ClusterIdentity};
 pub(super) use join::{choose_cluster, join_members};
 pub use metrics::PeerMetrics;
+pub(crate) use presence::is_member_running;
 pub use probe::{PeerProbe, Probed};
 
 #[doc(hidden)]

@@ -1,0 +1,254 @@
+//! Files that list the discarded writes: their audit lines, recovery receipts and payouts.
+//!
+//! They get their names only when the restore is about to finish, and never replace a file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+
+use tempfile::NamedTempFile;
+
+use super::evidence::is_executed;
+use crate::domain::ledger::payment_ids;
+use crate::domain::payment::{PaymentDetails, Undone};
+use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects, receipt};
+use crate::domain::serial_keys::KeyRing;
+use crate::domain::{
+    AccountId, Command, LedgerTime, LedgerView, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange,
+    SettlementReference,
+};
+use crate::operations::audit::render_line;
+use crate::operations::exit::{Code, Failure};
+use crate::storage::StorageError;
+use crate::storage::audit::{AuditRecord, AuditedCommand};
+
+/// The files that were written. One that would be empty is left out.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct DiscardedFiles {
+    pub(crate) records: Option<PathBuf>,
+    pub(crate) receipts: Option<PathBuf>,
+    pub(crate) payouts: Option<PathBuf>,
+}
+
+/// A file under a temporary name.
+struct Draft {
+    path: PathBuf,
+    file: BufWriter<NamedTempFile>,
+    is_empty: bool,
+    /// The first failure, which is reported at the end.
+    result: io::Result<()>,
+}
+
+impl Draft {
+    fn create(path: PathBuf, header: &str) -> Result<Self, Failure> {
+        if path.symlink_metadata().is_ok() {
+            let next = "nothing was changed; keep that file, and give --discarded another name";
+            return Err(Failure::new(Code::RefusedForSafety, format!("{} already exists", path.display()), next));
+        }
+        let file = tempfile::Builder::new().prefix("discarded-").tempfile_in(folder_of(&path));
+        let mut file = BufWriter::new(file.map_err(|error| unwritable(&path, &error))?);
+        let result = file.write_all(header.as_bytes());
+        Ok(Self { path, file, is_empty: true, result })
+    }
+
+    fn add(&mut self, line: io::Result<String>) {
+        self.is_empty = false;
+        if self.result.is_ok() {
+            self.result = line.and_then(|line| writeln!(self.file, "{line}"));
+        }
+    }
+
+    fn sync(&mut self) -> Result<(), Failure> {
+        let written = std::mem::replace(&mut self.result, Ok(())).and_then(|()| self.file.flush());
+        written.and_then(|()| self.file.get_ref().as_file().sync_all()).map_err(|error| unwritable(&self.path, &error))
+    }
+
+    fn publish(self) -> Result<Option<PathBuf>, Failure> {
+        let Self { path, file, is_empty, .. } = self;
+        if is_empty {
+            return Ok(None);
+        }
+        file.into_parts().0.persist_noclobber(&path).map_err(|error| unwritable(&path, &error))?;
+        File::open(folder_of(&path)).and_then(|folder| folder.sync_all()).map_err(|error| unwritable(&path, &error))?;
+        Ok(Some(path))
+    }
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn unwritable(path: &Path, error: &dyn Display) -> Failure {
+    Failure::new(
+        Code::Failed,
+        format!("cannot write {}: {error}", path.display()),
+        "give --discarded a file in a writable folder",
+    )
+}
+
+pub(super) struct DiscardedWrites {
+    records: Draft,
+    receipts: Draft,
+    payouts: Draft,
+    accounts: BTreeMap<OrderId, AccountId>,
+    sales: Vec<LostSale>,
+    /// The position in `sales` of each order's latest sale. Two histories may have sold one order.
+    latest_sales: BTreeMap<OrderId, usize>,
+    /// The positions of the sales whose payment turned out to be wrong.
+    corrected_sales: BTreeSet<usize>,
+    /// Each with the position of its sale, unless that is kept.
+    stampings: Vec<(LostStamping, Option<usize>)>,
+    /// A payout file has one row for each payment.
+    settlements: BTreeMap<PaymentName, (Rupiah, SettlementReference)>,
+}
+
+impl DiscardedWrites {
+    /// The audit lines go to `path`, and the other two files next to it.
+    pub(super) fn create(path: &Path) -> Result<Self, Failure> {
+        Ok(Self {
+            records: Draft::create(path.to_owned(), "")?,
+            receipts: Draft::create(path.with_extension("receipts.csv"), "recovery_receipt\n")?,
+            payouts: Draft::create(path.with_extension("payouts.csv"), "payment,amount,reference\n")?,
+            accounts: BTreeMap::new(),
+            sales: Vec::new(),
+            latest_sales: BTreeMap::new(),
+            corrected_sales: BTreeSet::new(),
+            stampings: Vec::new(),
+            settlements: BTreeMap::new(),
+        })
+    }
+
+    /// An entry that may not be committed gets no receipt, because another may have its serials. Its
+    /// settlements are listed, because a clerk records them after the transfer.
+    pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
+        self.records.add(render_line(bytes).map_err(io::Error::other));
+        for AuditedCommand { command, reply, .. } in record.body.commands().iter().filter(|audited| is_executed(audited)) {
+            let (None, command) = command.in_ledger() else { continue };
+            self.add_payout(command, &reply.outcome);
+            if is_committed {
+                self.add_receipt(command, &reply.outcome, record.ledger_time);
+            }
+        }
+    }
+
+    fn add_payout(&mut self, command: &Command, outcome: &Outcome) {
+        let (payment, amount, reference) = match (command, outcome) {
+            (Command::SettleRefund { payment, amount, reference }, _) => (payment, amount, reference),
+            (Command::Recovery(command), _) => match &**command {
+                RecoveryCommand::RecordLostPayout { payment, amount, reference } => (payment, amount, reference),
+                _ => return,
+            },
+            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
+                self.settlements.remove(&correction.payment);
+                return;
+            }
+            _ => return,
+        };
+        self.settlements.entry(payment.clone()).or_insert_with(|| (*amount, reference.clone()));
+    }
+
+    fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
+        match (command, outcome) {
+            (Command::PlaceOrder { order, account, .. }, _) => _ = self.accounts.insert(*order, account.clone()),
+            (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(PaymentOutcome::Applied(serials))) => {
+                self.add_paid(*order, *serials, payment, *amount, PaymentDetails::default());
+            }
+            (
+                Command::RecordDetailedPayment { payment, order, amount, details },
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
+            ) => self.add_paid(*order, *serials, payment, *amount, PaymentDetails::clone(details)),
+            (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
+            | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) => {
+                self.add_stamping(LostStamping { order: *order, document: *document, series: *series, number: *number, at });
+            }
+            (Command::Recovery(command), Outcome::Recovery(outcome)) => match (&**command, &**outcome) {
+                (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
+                (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
+                (_, RecoveryOutcome::Sold(SaleEffects { order, recorded: Some((payment, amount, fee, outcome)), .. })) => {
+                    if let PaymentOutcome::Applied(serials) = outcome {
+                        self.add_paid(*order, *serials, payment, *amount, PaymentDetails { fee: *fee, ..Default::default() });
+                    }
+                }
+                _ => {}
+            },
+            (_, Outcome::EntryCorrected(correction)) => {
+                if matches!(correction.undone, Undone::Payment(PaymentOutcome::Applied(_))) {
+                    self.corrected_sales.extend(self.latest_sales.get(&correction.order));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn add_paid(
+        &mut self,
+        order: OrderId,
+        serials: SerialRange,
+        payment: &PaymentName,
+        amount: Rupiah,
+        details: PaymentDetails,
+    ) {
+        let account = self.accounts.get(&order).cloned();
+        self.add_sale(LostSale { order, account, serials, payment: payment.clone(), amount, details });
+    }
+
+    fn add_sale(&mut self, sale: LostSale) {
+        self.latest_sales.insert(sale.order, self.sales.len());
+        self.sales.push(sale);
+    }
+
+    fn add_stamping(&mut self, stamping: LostStamping) {
+        self.stampings.push((stamping, self.latest_sales.get(&stamping.order).copied()));
+    }
+
+    /// Completes the files. `restored` is the new ledger, which has the lost series too.
+    pub(super) fn write(&mut self, restored: &impl LedgerView<Error = StorageError>, keys: &KeyRing) -> Result<(), Failure> {
+        self.write_receipts(restored, keys).map_err(|error| unwritable(&self.receipts.path, &error))?;
+        for (payment, (amount, reference)) in &self.settlements {
+            let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
+            self.payouts.add(Ok(format!(
+                "{},{},{}",
+                quoted(&payment.to_string()),
+                amount.as_idr(),
+                quoted(reference.as_str())
+            )));
+        }
+        [&mut self.records, &mut self.receipts, &mut self.payouts].into_iter().try_for_each(Draft::sync)
+    }
+
+    fn write_receipts(&mut self, restored: &impl LedgerView<Error = StorageError>, keys: &KeyRing) -> Result<(), StorageError> {
+        let key_of = |code| Ok::<_, StorageError>(restored.series(code)?.and_then(|series| keys.get(series.key_check)));
+        for (_, sale) in self.sales.iter().enumerate().filter(|(nth, _)| !self.corrected_sales.contains(nth)) {
+            if let Some(key) = key_of(sale.serials.series)? {
+                self.receipts.add(Ok(receipt::encode((sale, key), None)));
+            }
+        }
+        for (stamping, sale) in &self.stampings {
+            let sale = match sale {
+                Some(nth) => Some(self.sales[*nth].clone()),
+                None => kept_sale(restored, stamping.order)?,
+            };
+            let Some(sale) = sale else { continue };
+            if let Some((sale_key, key)) = key_of(sale.serials.series)?.zip(key_of(stamping.series)?) {
+                self.receipts.add(Ok(receipt::encode((&sale, sale_key), Some((stamping, key)))));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn publish(self) -> Result<DiscardedFiles, Failure> {
+        Ok(DiscardedFiles {
+            records: self.records.publish()?,
+            receipts: self.receipts.publish()?,
+            payouts: self.payouts.publish()?,
+        })
+    }
+}
+
+fn kept_sale<V: LedgerView>(view: &V, order: OrderId) -> Result<Option<LostSale>, V::Error> {
+    let Some(order) = view.order(order)? else { return Ok(None) };
+    let payment = order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
+    Ok(LostSale::of(&order, payment.as_ref()))
+}
