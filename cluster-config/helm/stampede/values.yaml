@@ -122,8 +122,10 @@ restore:
   # A backup target. With it, `helm install` restores the first node's volume and starts no node.
   # It is read with backup.claim or backup.envSecret.
   target: ""
-  # Further arguments of `stampede backup restore`, such as [--floor, CPN=500000].
+  # Further arguments of `stampede backup restore`, such as [--hold] or [--rehearsal].
   args: []
+  # For an encrypted target: a Secret whose key `identity.txt` has the private key.
+  identitySecret: ""
 
 drill:
   enabled: false

@@ -121,7 +121,7 @@ impl<'a> Inquiry<'a> {
             }
             for location in unread {
                 match self.read_found(&location, &chain, kept, work_dir).await {
-                    Err(failure) if [Code::RefusedForSafety, Code::Denied].contains(&failure.code) => return Err(failure),
+                    Err(failure) if failure.code == Code::RefusedForSafety => return Err(failure),
                     Err(failure) => self.note_unreadable(&failure.message),
                     Ok(()) => {}
                 }

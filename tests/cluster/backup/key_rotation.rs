@@ -239,10 +239,10 @@ fn restore_and_recover_need_every_key_and_undo_no_rotation() {
     folder.json(&old, "verify", &["--key-file", &new_file, "--key-file", &old_file]);
     old.kill(1);
 
-    let data_dir = old.data_dir(1);
+    let (data_dir, copy) = (old.data_dir(1), folder.copy());
     let table: [(&[&str], _); 3] = [
         (&["backup", "restore", folder.arg()], ["issued", "issued"]),
-        (&["backup", "restore", folder.arg(), "--through", &before], ["issued", "gap"]),
+        (&["backup", "restore", copy.arg(), "--through", &before], ["issued", "gap"]),
         (&["recover", "apply", "--from", data_dir.to_str().unwrap(), "--confirm", "test"], ["issued", "issued"]),
     ];
     for (args, statuses) in table {
@@ -271,8 +271,11 @@ fn rotation_that_only_the_archive_has_needs_its_key() {
     assert_refused(&new.run(&restore), 12, &["does not hold the serial key", &check(NEW)]);
     assert!(!new.data_dir().exists());
 
+    assert_refused(&new.run(&[&restore[..], &["--no-archive"]].concat()), 12, &[&check(NEW)]);
+
     // Without the archive nothing shows the rotation, and the series is reopened with the old key.
-    new.json(&[&restore[..], &["--no-archive"]].concat());
+    fs::remove_dir_all(folder.path("audit")).unwrap();
+    new.json(&restore);
     start(&mut new.cluster, 1, &[OLD, NEW]);
     let new = new.init();
     assert_eq!(serial_status(&new, &orders[1]), "gap");

@@ -10,6 +10,7 @@ mod prune;
 mod recover;
 mod restore;
 mod restored;
+mod restoring;
 mod s3;
 mod schedule;
 

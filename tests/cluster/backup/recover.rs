@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::json;
+use stampede::domain::FeatureLevel;
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, one_node};
@@ -124,7 +125,7 @@ fn directories_of_two_clusters_or_of_none_are_refused() {
 }
 
 #[test]
-fn history_of_level_zero_is_recovered_at_level_one_without_its_join_tokens() {
+fn history_of_level_zero_is_recovered_at_the_latest_level_without_its_join_tokens() {
     let mut old = Cluster::new(1);
     old.start_in(1, &[("STAMPEDE_LEVEL_CAP", "0".as_ref())]);
     old.until_started(1);
@@ -141,7 +142,7 @@ fn history_of_level_zero_is_recovered_at_level_one_without_its_join_tokens() {
     new.json(&["recover", "apply", "--from", &dir_of(&old, 1), "--confirm", "test"]);
     new.start();
     let new = new.init();
-    assert_eq!(new.json(None, &["upgrade", "status"])["level"], 1);
+    assert_eq!(new.json(None, &["upgrade", "status"])["level"], FeatureLevel::LATEST.0);
     assert_eq!(serial_status(&new, &order), "issued");
     assert!(!open_tokens(&new));
 }

@@ -23,7 +23,10 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
 
     let mut new = NewCluster::of(3).restoring_node(2);
     let restored = new.json(&["backup", "restore", folder.arg()]);
-    assert_eq!(restored["gaps"], json!([{"series": "CPN", "first_number": 2, "end_number": 1_000_000, "sealed": true}]));
+    assert_eq!(
+        restored["gaps"],
+        json!([{"series": "CPN", "first_number": 2, "end_number": 1_000_000, "sealed": true, "basis": "sealed"}])
+    );
     assert_eq!((&restored["old_cluster_id"], &restored["orders_awaiting_payment"]), (&old_id, &json!(1)));
     assert_ne!(restored["cluster_id"], old_id);
     new.start();
@@ -99,9 +102,12 @@ fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
 fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let (_old, folder, payments) = archived_sales();
     let mut whole = NewCluster::of(1);
-    let restored = whole.json(&["backup", "restore", folder.arg(), "--floor", "cpn=100"]);
+    let restored = whole.json(&["backup", "restore", folder.copy().arg(), "--floor", "cpn=100"]);
     assert_eq!(restored["kept_through"], payments[2]["log_index"]);
-    assert_eq!(restored["gaps"], json!([{"series": "CPN", "first_number": 6, "end_number": 100, "sealed": false}]));
+    assert_eq!(
+        restored["gaps"],
+        json!([{"series": "CPN", "first_number": 6, "end_number": 100, "sealed": false, "basis": "floor"}])
+    );
     whole.start();
     let whole = whole.init();
     assert_eq!(whole.json(None, &["stamp", "get", code_of(&sold(&whole, "CPN"))])["number"], 100);
@@ -110,7 +116,7 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let in_jakarta = format!("{:?}", first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap()));
     let (earlier, restore) = (NewCluster::of(1), ["backup", "restore", folder.arg()]);
     let refusals: [(&[&str], _, &[&str]); 6] = [
-        (&["--no-archive", "--floor", "CPN=2"], 5, &["does not read", "may contradict a floor"]),
+        (&["--no-archive", "--floor", "CPN=2"], 5, &["too low", "below 6"]),
         (&["--until", &in_jakarta, "--floor", "CPN=5"], 5, &["too low", "below 6"]),
         (&["--floor", "CPN=1000001"], 5, &["beyond its end"]),
         (&["--floor", "ZZZ=1"], 5, &["ZZZ", "series open --floor"]),
@@ -121,13 +127,16 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
         assert_refused(&earlier.run(&[&restore, flags].concat()), code, words);
         assert!(!earlier.data_dir().exists(), "{flags:?}");
     }
-    let restored = earlier.json(&[&restore[..], &["--until", &in_jakarta, "--floor", "CPN=6"]].concat());
+    let restored = earlier.json(&["backup", "restore", folder.copy().arg(), "--until", &in_jakarta, "--floor", "CPN=6"]);
     assert_eq!((&restored["kept_through"], &restored["discarded_payments"]), (&payments[0]["log_index"], &json!(2)));
-    assert_eq!(restored["gaps"], json!([{"series": "CPN", "first_number": 2, "end_number": 6, "sealed": false}]));
+    assert_eq!(
+        restored["gaps"],
+        json!([{"series": "CPN", "first_number": 2, "end_number": 6, "sealed": false, "basis": "floor"}])
+    );
 
-    let alone = NewCluster::of(1).json(&[&restore[..], &["--no-archive"]].concat());
+    let alone = NewCluster::of(1).json(&["backup", "restore", folder.copy().arg(), "--no-archive"]);
     let counted = alone["kept_through"].as_u64().unwrap() + alone["discarded_entries"].as_u64().unwrap();
-    assert_eq!(json!(counted), payments[2]["log_index"], "the unread records count as lost");
+    assert_eq!(json!(counted), payments[2]["log_index"], "the archived records count as lost");
 
     flip_a_bit(&folder.path(&format!("audit/{}", folder.names("audit").last().unwrap())));
     let damaged = NewCluster::of(1);
@@ -140,9 +149,10 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
 
 #[test]
 fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
-    let (old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
     sell(&old);
     let backup = folder.json(&old, "create", &[]);
+    old.kill(1);
     let restore = ["backup", "restore", folder.arg()];
     let refused = |flags: &[&str], words: &[&str]| {
         let before = folder.contents();
@@ -164,9 +174,10 @@ fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
 
 #[test]
 fn killed_restore_cannot_be_started_and_can_be_repeated() {
-    let (old, folder, mut new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let (mut old, folder, mut new) = (one_node(), Folder::new(), NewCluster::of(1));
     let order = sold(&old, "CPN");
     folder.json(&old, "create", &[]);
+    old.kill(1);
     let restore = ["backup", "restore", folder.arg()];
     let points = [
         "data_dir.create.after_log",

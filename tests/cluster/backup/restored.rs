@@ -5,6 +5,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use super::Folder;
 use crate::harness::{Cluster, until};
 
 pub(super) struct NewCluster {
@@ -15,7 +16,11 @@ pub(super) struct NewCluster {
 
 impl NewCluster {
     pub(super) fn of(nodes: usize) -> Self {
-        Self { cluster: Cluster::new(nodes), node: 1 }
+        Self::with(Cluster::new(nodes))
+    }
+
+    pub(super) const fn with(cluster: Cluster) -> Self {
+        Self { cluster, node: 1 }
     }
 
     pub(super) fn restoring_node(self, node: u64) -> Self {
@@ -55,6 +60,15 @@ impl NewCluster {
         self.cluster.until_leader();
         until("every node has the restored ledger", || self.cluster.same_digest());
         self.cluster
+    }
+}
+
+impl Folder {
+    /// Returns a copy, so that a test can restore one history several times without a mark between.
+    pub(super) fn copy(&self) -> Self {
+        let copy = Self::new();
+        assert!(Command::new("cp").args(["-a", &format!("{}/.", self.arg()), copy.arg()]).status().unwrap().success());
+        copy
     }
 }
 

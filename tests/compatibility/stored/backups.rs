@@ -1,6 +1,7 @@
 //! Backups that a release wrote, with their archive: they verify, and restore every record.
 
 use serde_json::json;
+use stampede::domain::FeatureLevel;
 
 use super::fixture::{self, BACKUPS, Fixture};
 use crate::harness::until;
@@ -37,7 +38,7 @@ fn each_released_backup_and_its_archive_restore_every_record() {
             client.cluster.start(1);
             client.cluster.until_started(1);
             client.run("init --wait");
-            assert_eq!(client.run("upgrade status")["level"], fixture.level(), "a restore does not finalize an upgrade");
+            assert_eq!(client.run("upgrade status")["level"], FeatureLevel::LATEST.0, "a restore raises the level");
             until("the node serves", || client.cluster.is_serving(1));
 
             let is_read = |line: &str| line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb));

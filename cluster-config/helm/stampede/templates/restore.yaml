@@ -28,7 +28,8 @@ spec:
         - name: restore
           {{- include "stampede.container" (list . .Values.image) | nindent 10 }}
           {{- $config := list "--config" "/etc/stampede/config/shared.toml" "--config" (printf "/etc/stampede/config/%s-0.toml" .Release.Name) }}
-          args: {{ concat (list "backup" "restore" .Values.restore.target) .Values.restore.args $config | toJson }}
+          {{- $identity := ternary (list "--identity" "/etc/stampede/identity/identity.txt") list (not (empty .Values.restore.identitySecret)) }}
+          args: {{ concat (list "backup" "restore" .Values.restore.target) .Values.restore.args $identity $config | toJson }}
           env:
             {{- include "stampede.trustEnv" . | nindent 12 }}
           {{- with .Values.backup.envSecret }}
@@ -40,14 +41,25 @@ spec:
             - {name: data, mountPath: /var/lib/stampede}
             - {name: config, mountPath: /etc/stampede/config, readOnly: true}
             - {name: serial-key, mountPath: /etc/stampede/serial-key, readOnly: true}
+            - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
             {{- if .Values.backup.claim }}
-            - {name: backups, mountPath: /backups}
+            {{- /* A restore marks its target, which a rehearsal must never do. */}}
+            - {name: backups, mountPath: /backups, readOnly: {{ has "--rehearsal" .Values.restore.args }}}
+            {{- end }}
+            {{- if .Values.restore.identitySecret }}
+            - {name: identity, mountPath: /etc/stampede/identity, readOnly: true}
             {{- end }}
             {{- include "stampede.trustMount" . | nindent 12 }}
       volumes:
         - {name: data, persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-0}}
         - {name: config, configMap: {name: {{ .Release.Name }}-config}}
         {{- include "stampede.serialKeyVolume" . | nindent 8 }}
+        {{- /* With the node's certificate, the restore can recognise an old node that still runs. */}}
+        - name: tls
+          secret: {secretName: {{ include "stampede.tlsSecret" (list . "node") | quote }}, defaultMode: 288, optional: true}
+        {{- with .Values.restore.identitySecret }}
+        {{- include "stampede.secretVolume" (list "identity" .) | nindent 8 }}
+        {{- end }}
         {{- with .Values.backup.claim }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- end }}

@@ -1,0 +1,72 @@
+//! Going back in time: revocations are kept, and the other writes are listed and can be put back.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::super::restored::{NewCluster, serial_status, sold};
+use super::super::{Folder, assert_refused, one_node};
+use super::{applied, restore, started, stderr, text};
+
+#[test]
+fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
+    let (mut old, folder) = (one_node(), Folder::new());
+    let key = old.json(None, &["key", "create", "clerk", "desk"]);
+    let [stamped, voided] = [sold(&old, "CPN"), sold(&old, "CPN")];
+    let refund = old.json(None, &["order", "void", text(&voided, "order_id"), "--yes"])["refund_idr"].to_string();
+    let point = applied(&old);
+    let document = "ab".repeat(32);
+    old.json(None, &["stamp", "apply", text(&stamped, "order_id"), "--sha256", &document]);
+    let later = sold(&old, "CPN");
+    old.json(None, &["refund", "settle", text(&voided, "paid_by"), "--amount-idr", &refund, "--reference", "t-1"]);
+    old.json(None, &["key", "revoke", text(&key, "id")]);
+    let unknown = old.json(None, &["key", "create", "clerk", "later"]);
+    old.json(None, &["key", "revoke", text(&unknown, "id")]);
+    let last = applied(&old);
+    folder.json(&old, "create", &[]);
+    old.kill(1);
+
+    let (new, file, through) = (NewCluster::of(1), old.path("lost.jsonl"), point.to_string());
+    let args = restore(&folder, &["--through", &through, "--floor", "CPN=6", "--discarded", file.to_str().unwrap()]);
+    fs::write(&file, "mine").unwrap();
+    assert_refused(&new.run(&args), 5, &["already exists"]);
+    assert!(fs::read_to_string(&file).unwrap() == "mine" && !new.data_dir().exists());
+    fs::remove_file(&file).unwrap();
+    let restored = new.json(&args);
+    assert_eq!(restored["revocations_repeated"], 1);
+    let lines = fs::read_to_string(text(&restored, "discarded_file")).unwrap();
+    let indexes = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["index"].as_u64().unwrap());
+    assert!(indexes.eq(point + 1..=last), "{lines}");
+
+    let new = started(new);
+    let keys = new.json(None, &["key", "list"]);
+    assert_eq!((keys.as_array().unwrap().len(), &keys[0]["revoked"]), (1, &json!(true)));
+    assert_eq!([&stamped, &later].map(|order| serial_status(&new, order)), ["issued", "gap"]);
+    new.json(None, &["recover", "receipts", text(&restored, "receipts_file")]);
+    assert_eq!([&stamped, &later].map(|order| serial_status(&new, order)), ["stamped", "issued"]);
+    new.json(None, &["recover", "finish", "--payouts", text(&restored, "payouts_file")]);
+    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
+    new.json(None, &["check", "invariants"]);
+}
+
+#[test]
+fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
+    let (mut old, folder) = (one_node(), Folder::new());
+    let through = applied(&old).to_string();
+    sold(&old, "CPN");
+    folder.json(&old, "create", &[]);
+    old.kill(1);
+
+    let whole = NewCluster::of(1);
+    assert_refused(&whole.run(&restore(&folder, &["--until", "2099-01-01T00:00:00Z"])), 7, &["in the future"]);
+    let output = whole.run(&restore(&folder.copy(), &[]));
+    assert_refused(&output, 0, &["stampede recover status"]);
+    assert!(String::from_utf8_lossy(&output.stdout).contains("0 known, and an unknown number"), "{output:?}");
+    assert!(!stderr(&output).contains("replaying") && !whole.data_dir().join("discarded.jsonl").exists());
+
+    let earlier = NewCluster::of(1);
+    let restored = earlier.json(&restore(&folder, &["--through", &through, "--hold"]));
+    assert_eq!(restored["discarded_file"], earlier.data_dir().join("discarded.jsonl").to_str().unwrap());
+    assert_eq!((&restored["payouts_file"], &restored["traffic_held"]), (&json!(null), &json!(true)));
+    assert_eq!(started(earlier).json(None, &["recover", "status"])["traffic_held"], true);
+}

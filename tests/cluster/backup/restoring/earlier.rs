@@ -1,0 +1,140 @@
+//! Old clusters that still run, and earlier restores that have no serial leases.
+
+use serde_json::json;
+
+use super::super::restored::{NewCluster, serial_status, sold};
+use super::super::{Folder, assert_refused, one_node};
+use super::{archiving, gap, restore, run_cut_off, started, stderr, successor, text, until_archived};
+use crate::harness::{Cluster, until};
+use crate::security::secure;
+
+/// Returns a target with the backup of a cluster that is gone.
+fn lost_cluster() -> Folder {
+    let (mut old, folder) = (one_node(), Folder::new());
+    sold(&old, "CPN");
+    folder.json(&old, "create", &[]);
+    old.kill(1);
+    folder
+}
+
+#[test]
+fn running_member_refuses_the_restore_but_another_cluster_at_its_address_does_not() {
+    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    folder.json(&old, "create", &[]);
+    assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=9"])), 5, &["still running", &old.peer_address(1)]);
+    assert!(!new.data_dir().exists() && folder.names("leases").is_empty());
+
+    old.kill(1);
+    old.wipe_disk(1);
+    old.start(1);
+    old.until_started(1);
+    old.form();
+    new.json(&restore(&folder, &[]));
+}
+
+#[test]
+fn running_member_is_recognised_over_tls() {
+    let ((old, _ca), folder) = (secure(1), Folder::new());
+    folder.json(&old, "create", &[]);
+    let mut new = NewCluster::of(1);
+    new.cluster.settings.clone_from(&old.settings);
+    assert_refused(&new.run(&restore(&folder, &[])), 5, &["still running"]);
+    assert_refused(&NewCluster::of(1).run(&restore(&folder, &[])), 0, &["cannot be identified"]);
+}
+
+#[test]
+fn archive_that_grows_refuses_the_restore() {
+    let (old, folder) = archiving(&[]);
+    // The old member's address accepts connections and stays silent, so the restore has to wait.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let new = NewCluster::of(1);
+    let mut command = new.command(&restore(&folder, &[]));
+    command.env("STAMPEDE_OLD_MEMBERS_AT", silent.local_addr().unwrap().to_string());
+    let running = command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::piped()).spawn().unwrap();
+    let (_first_probe, signal) = (silent.accept().unwrap(), |name: &str| {
+        assert!(std::process::Command::new("kill").args([name, &running.id().to_string()]).status().unwrap().success());
+    });
+    signal("-STOP");
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    signal("-CONT");
+    assert_refused(&running.wait_with_output().unwrap(), 5, &["grew during the restore"]);
+    assert!(!new.data_dir().exists());
+}
+
+#[test]
+fn repeated_runbook_does_not_sell_the_series_of_the_first_restore_again() {
+    let folder = lost_cluster();
+    let (first, its_target) = successor(&[]);
+    let first_id = text(&first.json(&restore(&folder, &["--floor", "CPN=50"])), "cluster_id").to_owned();
+    let mut first = started(first);
+    let key = first.json(None, &["key", "create", "clerk", "desk"]);
+    until("its first backup exists", || !its_target.names("backups").is_empty());
+    first.json(None, &["series", "open", "CPB", "--capacity", "10", "--floor", "0"]);
+    let orders = [sold(&first, "CPN"), sold(&first, "CPB")];
+    first.json(None, &["key", "revoke", text(&key, "id")]);
+    until_archived(&first, &its_target);
+    first.kill(1);
+
+    let second = NewCluster::of(1);
+    assert_refused(&second.run(&restore(&folder, &["--floor", "CPN=50"])), 5, &["too low", &first_id]);
+    assert_refused(&second.run(&restore(&folder, &["--floor", "CPN=51"])), 5, &["too low", "below 52"]);
+    assert_refused(&second.run(&restore(&folder, &["--unused-restore", &first_id])), 5, &["not an unused restore"]);
+    let restored = second.json(&restore(&folder, &["--floor", "CPN=52"]));
+    assert_eq!([&gap(&restored, "CPB")["sealed"], &restored["needs_new_key"]], [true, false]);
+    assert_eq!(restored["discarded_payments"], 2);
+    let second = started(second);
+    assert_eq!(orders.each_ref().map(|order| serial_status(&second, order)), ["gap", "gap"]);
+    let _ = second.stampede(&["series", "open", "CPB", "--capacity", "10", "--floor", "0"]);
+    assert_refused(&second.stampede(&["order", "place", "--series", "CPB"]), 1, &["STOCK_EXHAUSTED"]);
+}
+
+fn assert_needs_new_key(cluster: &Cluster) {
+    let opened = cluster.stampede(&["series", "open", "CPB", "--capacity", "10", "--floor", "0"]);
+    assert!(!opened.status.success() && stderr(&opened).contains("NEW_KEY_REQUIRED"), "{opened:?}");
+}
+
+#[test]
+fn earlier_restore_without_records_requires_a_new_key_unless_it_never_ran() {
+    let folder = lost_cluster();
+    let first_id = text(&NewCluster::of(1).json(&restore(&folder, &[])), "cluster_id").to_owned();
+    let unknown = ["--unused-restore", "0191b0a0-0000-7000-8000-000000000000"];
+    assert_refused(&NewCluster::of(1).run(&restore(&folder, &unknown)), 7, &["no target knows"]);
+    let unused = NewCluster::of(1).json(&restore(&folder, &["--unused-restore", &first_id, "--floor", "CPN=2"]));
+    assert_eq!((&unused["needs_new_key"], &unused["earlier_restores"]), (&json!(false), &json!([])));
+
+    let third = NewCluster::of(1);
+    assert_refused(&third.run(&restore(&folder, &[])), 0, &["newly generated serial key", &first_id]);
+    let mut third = started(third);
+    assert_needs_new_key(&third);
+
+    // The doubt outlives a further restore.
+    let later = Folder::new();
+    later.json(&third, "create", &[]);
+    third.kill(1);
+    let fourth = NewCluster::of(1);
+    fourth.json(&restore(&later, &[]));
+    assert_needs_new_key(&started(fourth));
+}
+
+#[test]
+fn restore_of_every_node_is_explained() {
+    let (folder, first) = (lost_cluster(), NewCluster::of(2));
+    first.json(&restore(&folder, &[]));
+    let mut both = first.restoring_node(2);
+    assert_refused(&both.run(&restore(&folder, &[])), 0, &["Only one node is restored"]);
+    both.cluster.start(1);
+    both.cluster.start(2);
+    let exited = std::cell::Cell::new(0);
+    until("a node exits", || [1, 2].into_iter().any(|node| (exited.set(node), !both.cluster.is_running(node)).1));
+    assert_eq!(both.cluster.wait(exited.get()).code(), Some(22));
+    let log = both.cluster.log(exited.get());
+    assert!(log.contains("one node only") && !log.contains("member add"), "{log}");
+}
+
+#[test]
+fn configuration_with_the_old_target_is_pointed_out() {
+    let (folder, new) = (lost_cluster(), NewCluster::of(1));
+    let same = format!("backup.target={}", folder.arg());
+    assert_refused(&run_cut_off(&new, &restore(&folder, &["--set", &same])), 0, &["backup.target is still"]);
+}

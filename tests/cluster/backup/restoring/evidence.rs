@@ -1,0 +1,123 @@
+//! Evidence past damage, in newer backups, in the archive and in survivors.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::json;
+
+use super::super::restored::{NewCluster, serial_status, sold};
+use super::super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{archiving, gap, restore, sell_number, started, until_archived};
+use crate::harness::{Cluster, until};
+
+/// Copies the directory of the node, which is stopped meanwhile.
+fn snapshot(cluster: &mut Cluster) -> String {
+    cluster.kill(1);
+    let copy = cluster.path("copy");
+    copy_dir(&cluster.data_dir(1), &copy);
+    cluster.start(1);
+    cluster.until_leader();
+    copy.display().to_string()
+}
+
+fn copy_dir(from: &Path, to: &Path) {
+    assert!(std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+}
+
+#[test]
+fn segments_past_a_damaged_or_missing_one_are_read_and_no_floor_is_accepted() {
+    let (mut old, folder) = archiving(&[]);
+    sold(&old, "CPN");
+    let intact = until_archived(&old, &folder).to_string();
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    let middle = folder.names("audit").pop().unwrap();
+    old.json(None, &["series", "open", "NEW", "--capacity", "10"]);
+    sold(&old, "NEW");
+    until_archived(&old, &folder);
+    old.kill(1);
+
+    for damage in [flip_a_bit, |path: &Path| fs::remove_file(path).unwrap()] {
+        let (damaged, new) = (folder.copy(), NewCluster::of(1));
+        damage(&damaged.path(&format!("audit/{middle}")));
+        let floored = new.run(&restore(&damaged, &["--through", &intact, "--floor", "CPN=900"]));
+        assert_refused(&floored, 5, &["a floor cannot be checked", "gap or a damaged segment"]);
+        let restored = new.json(&restore(&damaged, &["--through", &intact]));
+        assert_eq!((&gap(&restored, "NEW")["sealed"], &restored["discarded_payments"]), (&json!(true), &json!(1)));
+    }
+}
+
+#[test]
+fn newer_backup_is_evidence_against_a_floor_for_an_older_one() {
+    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let older = folder.json(&old, "create", &[]);
+    sold(&old, "CPN");
+    let newer = folder.json(&old, "create", &[]);
+    old.kill(1);
+    assert_refused(&new.run(&restore(&folder, &[id_of(&older), "--floor", "CPN=1"])), 5, &["too low", "below 2"]);
+
+    let damaged = folder.copy();
+    flip_a_bit(&damaged.manifest_path(id_of(&newer)));
+    assert_refused(
+        &new.run(&restore(&damaged, &[id_of(&older), "--floor", "CPN=9"])),
+        5,
+        &["cannot be checked", id_of(&newer)],
+    );
+    assert_eq!(new.json(&restore(&folder, &[id_of(&older), "--floor", "CPN=2"]))["discarded_payments"], 1);
+}
+
+#[test]
+fn recover_keeps_the_archived_records_that_continue_the_survivor() {
+    let (mut old, folder) = archiving(&[]);
+    let behind = snapshot(&mut old);
+    let later = sold(&old, "CPN");
+    let last = until_archived(&old, &folder);
+    old.kill(1);
+
+    assert_refused(&old.stampede(&["recover", "plan", "--from", &behind]), 0, &["no backup target was read"]);
+    let source = ["--from", &behind, "--target", folder.arg()];
+    let plan = |more: &[&str]| old.stampede(&[&["recover", "plan"], &source[..], more].concat());
+    assert_refused(&plan(&["--floor", "CPN=1"]), 5, &["too low", "below 2"]);
+    let planned = old.json(None, &[&["recover", "plan"], &source[..]].concat());
+    let new = NewCluster::of(1);
+    let recovered = new.json(&[&["recover", "apply", "--confirm", "test"], &source[..]].concat());
+    assert_eq!((&recovered["kept_through"], &recovered["discarded_entries"]), (&json!(last), &json!(0)));
+    assert_eq!(recovered["kept_audit_head"], planned["kept_audit_head"]);
+    assert_eq!(serial_status(&started(new), &later), "issued");
+
+    let (other, foreign) = (one_node(), Folder::new());
+    foreign.json(&other, "create", &[]);
+    assert_refused(&old.stampede(&["recover", "plan", "--from", &behind, "--target", foreign.arg()]), 5, &["holds cluster"]);
+}
+
+#[test]
+fn survivor_is_evidence_for_a_restore_from_a_backup() {
+    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    folder.json(&old, "create", &[]);
+    sold(&old, "CPN");
+    old.kill(1);
+    let dir = old.data_dir(1).display().to_string();
+    assert_refused(&new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=1"])), 5, &["too low", "below 2"]);
+    assert_refused(&new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=2"])), 0, &["`stampede recover` would keep"]);
+}
+
+#[test]
+fn cluster_that_its_target_has_halted_is_recovered_above_the_archive() {
+    let (mut old, folder) = archiving(&[]);
+    let copy = snapshot(&mut old);
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    old.kill(1);
+    old.wipe_disk(1);
+    copy_dir(copy.as_ref(), &old.data_dir(1));
+    old.start(1);
+    until("the cluster has halted", || String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover"));
+    old.kill(1);
+
+    let (dir, new) = (old.data_dir(1).display().to_string(), NewCluster::of(1));
+    let apply = |more: &[&str]| new.run(&[&["recover", "apply", "--from", &dir, "--confirm", "test"], more].concat());
+    assert_refused(&apply(&["--floor", "CPN=9"]), 5, &["was halted", "--target"]);
+    assert_refused(&apply(&["--target", folder.arg(), "--floor", "CPN=1"]), 5, &["too low"]);
+    assert_refused(&apply(&["--target", folder.arg(), "--floor", "CPN=9"]), 0, &[]);
+    assert_eq!(sell_number(&started(new), "CPN"), 9);
+}

@@ -1,0 +1,153 @@
+//! Restores above the ceilings of serial leases, and the marks that they leave.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::super::restored::{NewCluster, serial_status, sold};
+use super::super::{Folder, assert_refused};
+use super::{
+    LEASES, archiving, end_of, gap, number_of, restore, run_cut_off, sell_number, started, successor, text, until_archived,
+};
+use crate::harness::until;
+
+#[test]
+fn restore_continues_above_the_ceilings_and_open_orders_can_be_paid() {
+    let (mut old, folder) = archiving(&LEASES);
+    sold(&old, "CPN");
+    let unpaid = old.json(None, &["order", "place", "--series", "CPN"]);
+    until_archived(&old, &folder);
+    old.kill(1);
+    old.start_with(1, &["backup.archive_interval=0s"]);
+    old.until_leader();
+    old.json(None, &["series", "open", "NEW", "--capacity", "1000"]);
+    let lost = [sold(&old, "CPN"), sold(&old, "NEW")];
+    old.kill(1);
+
+    let (new, _own) = successor(&LEASES);
+    assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=50"])), 5, &["too low", "leased"]);
+    assert!(!new.data_dir().exists());
+    let restored = new.json(&restore(&folder, &[]));
+    for series in ["CPN", "NEW"] {
+        assert_eq!([&gap(&restored, series)["basis"], &gap(&restored, series)["sealed"]], [&json!("lease"), &json!(false)]);
+    }
+    assert_eq!([&restored["knows_all_series"], &restored["needs_new_key"]], [true, false]);
+    let new = started(new);
+    assert_eq!(lost.each_ref().map(|order| serial_status(&new, order)), ["gap", "gap"]);
+    new.json(None, &["order", "pay", text(&unpaid, "order_id"), "--gateway", "manual"]);
+    assert_eq!(number_of(&new, &new.json(None, &["order", "get", text(&unpaid, "order_id")])), end_of(&restored, "CPN"));
+    assert_eq!(sell_number(&new, "NEW"), end_of(&restored, "NEW"));
+    new.json(None, &["series", "open", "NXT", "--capacity", "10"]);
+    new.json(None, &["check", "invariants"]);
+}
+
+#[test]
+fn second_restore_continues_above_the_first_and_knows_its_series() {
+    let (mut old, folder) = archiving(&LEASES);
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    old.kill(1);
+    let (first, _first_target) = successor(&LEASES);
+    let first_id = first.json(&restore(&folder, &[]))["cluster_id"].clone();
+    let mut first = started(first);
+    first.json(None, &["series", "open", "CPB", "--capacity", "1000"]);
+    let sold_first = ["CPN", "CPB"].map(|series| sell_number(&first, series));
+
+    let (second, _second_target) = successor(&LEASES);
+    assert_refused(&second.run(&restore(&folder, &[])), 5, &[first_id.as_str().unwrap(), "still running"]);
+    first.kill(1);
+    let restored = second.json(&restore(&folder, &[]));
+    assert_eq!((&restored["earlier_restores"], &restored["needs_new_key"]), (&json!([first_id]), &json!(false)));
+    let second = started(second);
+    for (series, earlier) in ["CPN", "CPB"].into_iter().zip(sold_first) {
+        assert!(sell_number(&second, series) > earlier + 1, "{series}");
+    }
+}
+
+#[test]
+fn old_cluster_that_could_not_be_reached_never_sells_above_the_gap() {
+    let (old, folder) = archiving(&LEASES);
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    let (new, _own) = successor(&LEASES);
+    let output = run_cut_off(&new, &restore(&folder, &["-o", "json"]));
+    assert_refused(&output, 0, &[]);
+    let restored: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(gap(&restored, "CPN")["basis"], "lease");
+    until("the old cluster has stopped selling", || {
+        !old.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
+    });
+    assert_eq!(sell_number(&started(new), "CPN"), end_of(&restored, "CPN"));
+}
+
+#[test]
+fn restore_that_is_killed_after_its_mark_is_repeated_without_a_flag() {
+    for settings in [&LEASES[..], &[]] {
+        let (mut old, folder) = archiving(settings);
+        sold(&old, "CPN");
+        until_archived(&old, &folder);
+        old.kill(1);
+        let (new, _own) = successor(settings);
+        let args = restore(&folder, if settings.is_empty() { &["--floor", "CPN=50"] } else { &[] });
+        let records = folder.names("leases").len();
+        let killed = new.command(&args).env("STAMPEDE_CRASH_POINT", "data_dir.set_cluster.after_rename").output().unwrap();
+        assert!(killed.status.code().is_none() && folder.names("leases").len() > records);
+        assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=1"])), 5, &["too low"]);
+
+        let restored = new.json(&args);
+        assert_eq!(gap(&restored, "CPN")["basis"], if settings.is_empty() { "floor" } else { "lease" });
+        assert_eq!((&restored["earlier_restores"], &restored["needs_new_key"]), (&json!([]), &json!(false)));
+        assert_eq!(sell_number(&started(new), "CPN"), end_of(&restored, "CPN"));
+    }
+}
+
+#[test]
+fn copy_of_a_target_proves_nothing_once_the_original_is_gone() {
+    let (mut old, folder) = archiving(&LEASES);
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    old.kill(1);
+    let copy = folder.copy();
+    fs::remove_dir_all(folder.arg()).unwrap();
+    let output = NewCluster::of(1).run(&restore(&copy, &["-o", "json"]));
+    assert_refused(&output, 0, &["is sealed, because", "is a copy"]);
+    assert_eq!(gap(&serde_json::from_slice(&output.stdout).unwrap(), "CPN")["basis"], "sealed");
+}
+
+#[test]
+fn recover_finds_the_leases_through_the_ledger() {
+    let (mut old, folder) = archiving(&LEASES);
+    sold(&old, "CPN");
+    old.kill(1);
+    let dir = old.data_dir(1).display().to_string();
+    let (before, planned) = (folder.names("leases"), old.json(None, &["recover", "plan", "--from", &dir]));
+    assert_eq!((&gap(&planned, "CPN")["basis"], folder.names("leases")), (&json!("lease"), before));
+    let (new, _own) = successor(&LEASES);
+    let recovered = new.json(&["recover", "apply", "--from", &dir, "--confirm", "test"]);
+    assert_eq!(recovered["gaps"], planned["gaps"]);
+    assert_eq!(sell_number(&started(new), "CPN"), end_of(&planned, "CPN"));
+}
+
+#[test]
+fn rehearsal_runs_beside_the_cluster_marks_nothing_and_never_sells() {
+    let (old, folder) = archiving(&LEASES);
+    let order = sold(&old, "CPN");
+    until_archived(&old, &folder);
+    let copy = NewCluster::of(1);
+    let rehearsed = copy.json(&restore(&folder, &["--rehearsal"]));
+    assert_eq!((&rehearsed["rehearsal"], &rehearsed["marked_targets"]), (&json!(true), &json!([])));
+    let mut copy = started(copy);
+    assert_eq!(serial_status(&copy, &order), "issued");
+    assert_refused(&copy.stampede(&["order", "place", "--series", "CPN"]), 1, &["REHEARSAL"]);
+    sold(&old, "CPN");
+
+    let of_copy = Folder::new();
+    of_copy.json(&copy, "create", &[]);
+    copy.kill(1);
+    let before = rehearsed["kept_through"].to_string();
+    for flags in [&[][..], &["--through", &before]] {
+        let again = run_cut_off(&NewCluster::of(1), &restore(&of_copy, &[flags, &["-o", "json"]].concat()));
+        assert_refused(&again, 0, &["can never sell"]);
+    }
+    sold(&old, "CPN");
+}

@@ -1,0 +1,45 @@
+//! The start of a restored ledger: the files of a verified backup, or a full replay.
+
+use serde_json::{Value, json};
+
+use super::super::restored::{NewCluster, serial_status, sold};
+use super::super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{restore, started};
+
+#[test]
+fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the_same_ledger() {
+    let (mut old, folder) = (one_node(), Folder::new());
+    let first_order = sold(&old, "CPN");
+    let first = folder.json(&old, "create", &[]);
+    let second_order = sold(&old, "CPN");
+    let second = folder.json(&old, "create", &[]);
+    old.kill(1);
+    let start_of = |folder: &Folder, flags: &[&str]| {
+        let (new, copy) = (NewCluster::of(1), folder.copy());
+        let restored = new.json(&restore(&copy, flags));
+        (restored["started_from"].clone(), restored["kept_audit_head"].clone(), new)
+    };
+    let assert_whole = |flags: &[&str], base: &Value| {
+        let (started_from, head, new) = start_of(&folder, flags);
+        assert_eq!((&started_from, &head), (base, &second["audit_head"]), "{flags:?}");
+        let new = started(new);
+        assert_eq!([&first_order, &second_order].map(|order| serial_status(&new, order)), ["issued"; 2]);
+        new.json(None, &["check", "invariants"]);
+    };
+    assert_whole(&[], &json!(null));
+    folder.json(&old, "verify", &[id_of(&first)]);
+    assert_whole(&[], &first["id"]);
+
+    let damaged = folder.copy();
+    let later = damaged.manifest(id_of(&second)).files;
+    let own = damaged.manifest(id_of(&first)).files.into_iter().find(|file| later.iter().all(|it| it.blake3 != file.blake3));
+    flip_a_bit(&damaged.path(&format!("files/{}", own.unwrap().blake3)));
+    assert_refused(&NewCluster::of(1).run(&restore(&damaged, &[])), 0, &["the whole history is replayed"]);
+
+    folder.json(&old, "verify", &[id_of(&second)]);
+    assert_whole(&[], &second["id"]);
+    assert_whole(&["--full-replay"], &json!(null));
+    let index = first["log_index"].as_u64().unwrap();
+    assert_eq!(start_of(&folder, &["--through", &(index + 1).to_string()]).0, first["id"]);
+    assert_eq!(start_of(&folder, &["--through", &(index - 1).to_string()]).0, json!(null));
+}
