@@ -69,6 +69,7 @@ pub(crate) async fn restore_with(
     let survivors = open_survivors(&more.survivors, &manifest.cluster_id).await?;
     let mut inquiry = Inquiry::new(&manifest.cluster_id, options, observer);
     inquiry.watch(source.target).await?;
+    survivors.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
     inquiry.evidence.members = OldMember::listed(&manifest.cluster_id, &manifest.state.members);
     if !options.is_rehearsal {
         node.probe.check_stopped(&inquiry.evidence.members, &()).await?;

@@ -2,14 +2,14 @@
 //! the earlier restores in those, and the old members.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::evidence::Evidence;
 use super::loss::Leases;
 use super::old_members::OldMember;
 use super::target_history::TargetHistory;
 use super::trail::Trail;
-use super::{NewNode, Options};
+use super::{NewNode, Options, survivor_marks};
 use crate::domain::series::SeriesTerms;
 use crate::operations::backup::leases::{Chain, Doubt, RestoreMark, Search};
 use crate::operations::backup::location::Location;
@@ -26,7 +26,10 @@ pub(super) struct Inquiry<'a> {
     pub(super) evidence: Evidence,
     /// Earlier restores that never ran: by the operator's word, or because they did not finish.
     pub(super) unused_restores: Vec<String>,
-    /// The targets that were given for the old cluster.
+    /// The old data directories that are read, and the earlier restores that have marked them.
+    survivors: Vec<PathBuf>,
+    survivor_marks: Vec<RestoreMark>,
+    /// The targets that were given for the old cluster, and those of the marks in its directories.
     given: Vec<Location>,
     visited: Vec<Location>,
     /// The last log index of each archive, when it was first seen.
@@ -43,6 +46,8 @@ impl<'a> Inquiry<'a> {
             observer,
             evidence: Evidence::about(cluster_id),
             unused_restores: options.unused_restores.clone(),
+            survivors: Vec::new(),
+            survivor_marks: Vec::new(),
             given: Vec::new(),
             visited: Vec::new(),
             archives: Vec::new(),
@@ -52,6 +57,27 @@ impl<'a> Inquiry<'a> {
 
     pub(super) fn open(&self, location: &Location) -> Result<Target, Failure> {
         Ok(Target::open(location)?.with_identities(self.options.identities.clone()))
+    }
+
+    /// Reads the marks in an old data directory. It must precede [`Self::follow_leases`].
+    pub(super) fn read_marks(&mut self, dir: &Path) {
+        self.survivors.push(dir.to_owned());
+        match survivor_marks::read(dir) {
+            Ok(marks) => {
+                self.given.extend(marks.iter().filter_map(RestoreMark::backup_location).cloned());
+                self.survivor_marks.extend(marks);
+            }
+            Err(cause) => {
+                self.note_unreadable(&cause);
+                self.evidence.note_unknown_restore();
+            }
+        }
+    }
+
+    pub(super) fn mark_survivors(&self, mark: &RestoreMark) {
+        for problem in self.survivors.iter().filter_map(|dir| survivor_marks::add(dir, mark).err()) {
+            self.observer.note(&format!("warning: {problem}"));
+        }
     }
 
     /// Notes where an archive ends, for [`Self::check_stopped`]. Returns whether it has a segment.
@@ -153,16 +179,27 @@ impl<'a> Inquiry<'a> {
         if owner.cluster_id == self.cluster_id || is_earlier { self.read(&history).await } else { Ok(()) }
     }
 
+    /// Returns every known restore, oldest first.
+    fn restores(&self, chain: &Chain) -> Vec<RestoreMark> {
+        let mut restores = chain.restores();
+        for mark in &self.survivor_marks {
+            if restores.iter().all(|known| known.cluster_id != mark.cluster_id) {
+                restores.push(mark.clone());
+            }
+        }
+        restores
+    }
+
     /// Returns the restores since the old cluster was made, including the unused ones.
     fn earlier_restores(&self, chain: &Chain) -> Vec<RestoreMark> {
-        let mut restores = chain.restores();
+        let mut restores = self.restores(chain);
         let made_at = restores.iter().position(|restore| restore.cluster_id == self.cluster_id);
         restores.drain(..made_at.map_or(0, |nth| nth + 1));
         if RestoreBug::IgnoreEarlierRestore.is_active() { Vec::new() } else { restores }
     }
 
     fn check_unused_are_known(&self, chain: &Chain) -> Result<(), Failure> {
-        let restores = chain.restores();
+        let restores = self.restores(chain);
         let is_known = |id: &&String| **id != self.cluster_id && restores.iter().any(|restore| restore.cluster_id == **id);
         self.options.unused_restores.iter().find(|id| !is_known(id)).map_or(Ok(()), |id| {
             let message = format!("no target knows of an earlier restore that made cluster {id}");
@@ -179,6 +216,11 @@ impl<'a> Inquiry<'a> {
         // Its first lease rests on floors that the operator may now want to correct.
         if let Some(unused) = restores.iter().find(|restore| is_unused(restore) && !restore.was_proven) {
             doubt.get_or_insert_with(|| format!("the unused restore {} had no proven ceilings", unused.cluster_id));
+        }
+        let logged = chain.restores();
+        let is_logged = |restore: &RestoreMark| logged.iter().any(|known| known.cluster_id == restore.cluster_id);
+        if let Some(unlogged) = restores.iter().find(|restore| !is_unused(restore) && !is_logged(restore)) {
+            doubt.get_or_insert_with(|| format!("no lease log knows the earlier restore {}", unlogged.cluster_id));
         }
         // A cluster kept to its leases if the restore after it could prove them.
         let is_bounded = |nth: usize| doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven);
@@ -198,7 +240,8 @@ impl<'a> Inquiry<'a> {
     /// Checks that neither the old cluster nor an earlier restore shows a sign of life.
     pub(super) async fn check_stopped(&self, node: &NewNode, chain: &Chain) -> Result<(), Failure> {
         let mut members = self.evidence.members.clone();
-        members.extend(chain.restores().iter().flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)));
+        members
+            .extend(self.restores(chain).iter().flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)));
         node.probe.check_stopped(&members, self.observer).await?;
         for (location, before) in self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active()) {
             if archive_end(&self.open(location)?).await? > *before {

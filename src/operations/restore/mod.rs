@@ -19,6 +19,7 @@ mod inquiry;
 mod loss;
 mod old_members;
 mod rebuild;
+mod survivor_marks;
 pub mod survivors;
 mod target_history;
 pub(crate) mod trail;

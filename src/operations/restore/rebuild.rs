@@ -153,7 +153,9 @@ impl<'a> Rebuild<'a> {
         writes.write(&self.dir.ledger().view(), &self.node.keys)?;
         if !loss.terms.is_rehearsal && has_recovery_rules() && !RestoreBug::RestoreLeavesNoMark.is_active() {
             self.dir.note_attempt(&cluster_id).map_err(failure)?;
-            let Takeover { lease, marked, notes } = chain.take(&self.successor(&cluster_id, &loss)?).await?;
+            let successor = self.successor(&cluster_id, &loss)?;
+            let Takeover { lease, marked, notes } = chain.take(&successor).await?;
+            inquiry.mark_survivors(&chain.mark_of(&successor, loss.doubt.is_none()));
             notes.iter().for_each(|note| inquiry.observer.note(&format!("warning: {note}")));
             loss.marked_targets = marked;
             if let Some(lease) = lease {

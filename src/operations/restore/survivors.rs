@@ -341,6 +341,7 @@ impl Survivors {
         // The target's history may be the one that the operator gives up.
         inquiry.evidence.continuation = self.discarded().is_empty().then(|| Continuation::after(committed.meta.audit_head));
         inquiry.evidence.know_leases(committed.totals.recovery.leases.clone());
+        self.directories.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
         for location in targets {
             inquiry.read_given(&inquiry.open(location)?, &kept, work_dir).await?;
         }

@@ -118,6 +118,17 @@ fn earlier_restore_without_records_requires_a_new_key_unless_it_never_ran() {
 }
 
 #[test]
+fn second_recovery_from_one_directory_knows_the_first_without_any_target() {
+    let mut old = one_node();
+    old.kill(1);
+    let dir = old.data_dir(1).display().to_string();
+    let apply = |floor| ["recover", "apply", "--from", &dir, "--confirm", "test", "--floor", floor];
+    let first_id = text(&NewCluster::of(1).json(&apply("CPN=50")), "cluster_id").to_owned();
+    assert_refused(&NewCluster::of(1).run(&apply("CPN=50")), 5, &["too low", &first_id]);
+    assert_eq!(NewCluster::of(1).json(&apply("CPN=900"))["needs_new_key"], true);
+}
+
+#[test]
 fn restore_of_every_node_is_explained() {
     let (folder, first) = (lost_cluster(), NewCluster::of(2));
     first.json(&restore(&folder, &[]));
