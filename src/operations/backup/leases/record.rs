@@ -9,6 +9,7 @@ use crate::clock;
 use crate::domain::series::SeriesTerms;
 use crate::domain::{KeyCheck, Series, SeriesCode, StampNumber};
 use crate::operations::backup::hash_of;
+use crate::operations::backup::location::Location;
 use crate::operations::backup::manifest::{Member, decode_versioned, has_control_character};
 
 /// Version of a record. Readers ignore unknown keys, so an addition needs no new version.
@@ -66,6 +67,12 @@ pub(crate) struct RestoreMark {
     pub(crate) floors: BTreeMap<String, u64>,
     pub(super) backup_target: Option<Address>,
     pub(crate) members: Vec<Member>,
+}
+
+impl RestoreMark {
+    pub(crate) fn backup_location(&self) -> Option<&Location> {
+        self.backup_target.as_ref().map(|address| &address.location)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

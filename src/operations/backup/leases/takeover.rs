@@ -131,7 +131,7 @@ impl Chain {
         self.own.as_ref().and_then(|own| self.links.iter().find(|link| link.log.address.is_same(own)))
     }
 
-    fn mark_of(&self, successor: &Successor, was_proven: bool) -> RestoreMark {
+    pub(crate) fn mark_of(&self, successor: &Successor, was_proven: bool) -> RestoreMark {
         RestoreMark {
             cluster_id: successor.cluster_id.clone(),
             cluster_name: successor.cluster_name.clone(),
