@@ -166,11 +166,14 @@ impl DiscardedWrites {
             (Command::Recovery(command), Outcome::Recovery(outcome)) => match (&**command, &**outcome) {
                 (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
                 (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
-                (_, RecoveryOutcome::Sold(SaleEffects { order, recorded: Some((payment, amount, fee, outcome)), .. })) => {
-                    if let PaymentOutcome::Applied(serials) = outcome {
-                        self.add_paid(*order, *serials, payment, *amount, PaymentDetails { fee: *fee, ..Default::default() });
-                    }
-                }
+                (
+                    _,
+                    RecoveryOutcome::Sold(SaleEffects {
+                        order,
+                        recorded: Some((payment, amount, fee, PaymentOutcome::Applied(serials))),
+                        ..
+                    }),
+                ) => self.add_paid(*order, *serials, payment, *amount, PaymentDetails { fee: *fee, ..Default::default() }),
                 _ => {}
             },
             (_, Outcome::EntryCorrected(correction)) => {

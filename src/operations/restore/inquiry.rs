@@ -234,6 +234,9 @@ impl<'a> Inquiry<'a> {
             Err(doubt @ Doubt::Unreachable { .. }) if !earlier.is_empty() => self.evidence.note_unreadable(&doubt.to_string()),
             Ok(()) | Err(_) => {}
         }
+        if let Some((source, _)) = self.archives.first().filter(|(source, _)| !chain.locations().contains(source)) {
+            self.evidence.note_unreadable(&format!("the lease log in {source}, which lists earlier restores, was not read"));
+        }
         Leases { ceilings: ceilings(chain), doubt, knows_all_series: chain.knows_all_series(), earlier, unknown_restores }
     }
 
