@@ -64,7 +64,7 @@ fn in_turn(called: &[Called]) -> Vec<Op> {
 }
 
 fn explained(ops: &[Op]) -> Option<bool> {
-    explain(&calls(&ops.iter().collect::<Vec<_>>()))
+    explain(&calls(&ops.iter().collect::<Vec<_>>(), &Restore::default()))
 }
 
 /// The states in which `last` is possible as the next call.

@@ -40,7 +40,7 @@ fn counts_merge_across_shards_per_node() {
 /// Counts violations for a series with one issued, one voided and one unpaid order.
 fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
     let given_out = given_out.iter().map(|first| (*first, QUANTITY)).collect();
-    let held = SerialCounts { allocated: given_out, issued: 3, voided: 3, reserved: 3 };
+    let held = SerialCounts { allocated: given_out, substitutes: Vec::new(), issued: 3, voided: 3, reserved: 3 };
     let mut series = Series {
         series_code: "A24".into(),
         first_number: FIRST_NUMBER,
