@@ -4,7 +4,7 @@ use super::{Serial, conflict, done};
 use crate::history::{
     OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode, Text, series_code, wire,
 };
-use crate::model::ledger::{Ledger, Order, Payment};
+use crate::model::ledger::{Ledger, Payment};
 use crate::model::reply::{Answer, Reply, executed, refused, replay};
 use crate::proto::admin::LostSale;
 
@@ -39,31 +39,28 @@ impl Ledger {
         let fits = amount_idr - details.fee_idr == price_idr && recorded.is_none_or(|(_, payment)| payment.order == id);
         let Some(holders) = holders.filter(|_| fits && self.has_begun_recovery()) else { return Some(conflict(place)) };
 
-        let is_payable = |order: &Order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired);
-        let can_have_them = known.is_none_or(|order| (order.series, order.quantity) == (code, quantity) && is_payable(order));
-        let lost_first = (can_have_them && holders.iter().all(Option::is_none)).then_some(first);
+        let is_payable = known.is_none_or(|order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired));
+        let has_its_terms = known.is_none_or(|order| (order.series, order.quantity) == (code, quantity));
+        let lost_first = (is_payable && has_its_terms && holders.iter().all(Option::is_none)).then_some(first);
         // A statement may have given the amount without its fee, or without naming the fee.
         let pays = |it: &Payment| it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr));
-        let waiting = recorded.filter(|(name, payment)| lost_first.is_some() && pays(payment) && self.is_waiting(name));
-        match (recorded, waiting, known) {
-            // Its money has gone back, or is owed for another reason.
-            (Some((_, payment)), None, Some(_)) => return Some(replay(payment.recorded, done(vec![]))),
-            (None, _, Some(_)) if lost_first.is_none() && self.awaits_lease(id, price_idr) => {
-                return Some(refused(place, "LEASE_EXHAUSTED", vec![]));
-            }
-            _ => {}
+        let waiting = recorded.filter(|(name, payment)| is_payable && pays(payment) && self.is_waiting(name));
+        if lost_first.is_none() && (recorded.is_none() || waiting.is_some()) && self.awaits_lease(id, price_idr) {
+            return Some(refused(place, "LEASE_EXHAUSTED", vec![]));
         }
-        let (is_new, waiting) =
-            (recorded.is_none(), waiting.map(|(name, payment)| (name.clone(), payment.amount_idr - price_idr)));
-        let mut steps = Vec::new();
-        if known.is_none() {
-            steps.push(self.place_as_expired(place, id, account.into(), code, quantity));
+        let issues = waiting.is_some() && self.payment_outcome(id, price_idr, lost_first.is_some()) == PaymentOutcome::Applied;
+        // Its money has gone back, or stays owed.
+        if let Some((_, payment)) = recorded.filter(|_| known.is_some() && !issues) {
+            return Some(replay(payment.recorded, done(vec![])));
         }
+        let is_new = recorded.is_none();
+        let waiting = waiting.map(|(name, payment)| (name.clone(), payment.amount_idr - price_idr));
+        let mut steps =
+            Vec::from_iter(known.is_none().then(|| self.place_as_expired(place, id, account.into(), code, quantity)));
         if let Some((name, fee_idr)) = waiting {
             steps.extend(self.record_again(place, &name, fee_idr, lost_first));
         } else if is_new {
-            let answer = self.record_new(place, name, id, *amount_idr, &details, lost_first);
-            steps.push((report.clone(), answer));
+            steps.push((report.clone(), self.record_new(place, name, id, *amount_idr, &details, lost_first)));
         }
         Some(executed(place, done(steps)))
     }
