@@ -5,9 +5,11 @@ pub use crate::consensus::node::repair::rebuild::may_discard;
 pub use crate::consensus::node::repair::testing::Repairs;
 pub use crate::consensus::repair::report::{CurrentRepair, RepairReport};
 pub use crate::domain::recovery::{
-    LeaseChange, LostSale, LostStamping, OpenRecovery, Origin, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
-    RecoveryTerms, SaleEffects, SerialLeases, SeriesRecovery, StampingRecovery,
+    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
+    RecoveryTerms, SaleEffects, SerialLeases,
 };
+pub use crate::domain::series::recovery::SeriesRecovery;
+pub use crate::domain::stamping::recovery::{Origin, StampingRecovery};
 pub use crate::input::metrics_page::MetricsPage;
 pub use crate::storage::log::integrity::RepairPolicy;
 use crate::storage::{LedgerScan, StorageError};

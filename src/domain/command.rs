@@ -179,7 +179,8 @@ impl Command {
         }
     }
 
-    /// Whether the command has the highest priority: money has already moved, or it is an operator's.
+    /// Whether the command has the highest priority: money has already moved, or it is an
+    /// operator's.
     pub(crate) fn is_confirmation(&self) -> bool {
         match self {
             Self::Attributed(attributed) => attributed.1.is_confirmation(),

@@ -26,8 +26,8 @@
 //!   allowed. The money that is not refunded is *held*.
 //! - **gap**: serial numbers that the history lost in a [restore] may have issued. They are never
 //!   issued again. A series whose gap reaches its end is *sealed*.
-//! - **unconfirmed** stamp: one that was sold before a restore, and so may be on a lost document. Its
-//!   first use gets a **replacement** serial.
+//! - **unconfirmed** stamp: one that was sold before a restore, and so may be on a lost document.
+//!   Its first use gets a **replacement** serial.
 //! - **ceiling**: with serial leases, the number below which a series may issue.
 //! - **place**: the position of a command in the log, which totally orders all commands
 //!   ([`Place`]).
@@ -39,8 +39,8 @@
 //!
 //! - A serial number only ever belongs to one order. One in a gap belongs to none, unless a receipt
 //!   has put it back.
-//! - capacity = issued + voided + replacements + gaps - put back + reserved + free, for every series.
-//!   Only a gap can leave fewer stamps than are reserved.
+//! - capacity = issued + voided + replacements + gaps - put back + reserved + free, for every
+//!   series. Only a gap can leave fewer stamps than are reserved.
 //! - received + lost = issued value + fees + held + refund due + refunded + reversed, at every log
 //!   index. A payment never has both valid stamps and a refund.
 //! - A recorded payment only gains reversals, and a refund is only paid. Only a correction undoes
@@ -65,7 +65,6 @@ pub mod order;
 pub mod payment;
 pub mod policy;
 pub(crate) mod recovery;
-pub mod refund;
 pub mod restore;
 pub mod serial_code;
 pub mod serial_keys;
@@ -85,6 +84,8 @@ pub use names::{
     SeriesCode, SettlementReference, StampNumber,
 };
 pub use order::{Issue, Order, OrderState, Revoked};
+#[doc(inline)]
+pub use payment::refund;
 pub use payment::{
     Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind, ReversedAmount,
     ReversedPayment, Undone,

@@ -30,8 +30,8 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -
         }
         None => {}
     }
-    // A later restore opens the lost series before its recovery begins. And without a series, there is
-    // no key to replace.
+    // A later restore opens the lost series before its recovery begins. And without a series, there
+    // is no key to replace.
     let is_restoring = totals.restored_at_index > recovery.began_at_index;
     if awaits_new_key(&totals) && !is_restoring && view.first_series()?.is_some() {
         return Ok(Decision::refused(step.place, Refusal::NewKeyRequired));

@@ -9,9 +9,8 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{DocumentDigest, OrderId};
 use crate::domain::order::{Order, OrderState};
-use crate::domain::recovery::{Origin, StampingRecovery};
 use crate::domain::series::Series;
-use crate::domain::stamping::Stamping;
+use crate::domain::stamping::{Origin, Stamping, StampingRecovery};
 use crate::planted::RestoreBug;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, document: DocumentDigest) -> Result<Decision, V::Error> {
@@ -70,7 +69,8 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     Ok(Ok((stamping, changes)))
 }
 
-/// Returns `own` if it has a free serial, and otherwise the first series of its face value that has.
+/// Returns `own` if it has a free serial, and otherwise the first series of its face value that
+/// has.
 fn series_with_stock<V: LedgerView>(view: &V, own: Series) -> Result<Option<Series>, V::Error> {
     if own.free() > 0 {
         return Ok(Some(own));

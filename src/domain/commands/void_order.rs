@@ -5,8 +5,8 @@
 //! the rest is held. A void for the seller's fault has no window, and owes the whole payment with
 //! its fee. What the gateway has already returned is not owed again.
 //!
-//! After a restore, no buyer can void until the portals have had time to put the lost stampings back.
-//! That holds for new orders too, because a lost order that was sold again looks like one.
+//! After a restore, no buyer can void until the portals have had time to put the lost stampings
+//! back. That holds for new orders too, because a lost order that was sold again looks like one.
 
 use super::{Step, policy_in_force, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

@@ -36,8 +36,8 @@ pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Resu
 }
 
 /// Every stamp lies below its series' next number, and outside its gaps unless its sale was put
-/// back. With no stamp twice and as many stamps as the series says ([`super::stock_adds_up`]), no other
-/// number is left out.
+/// back. With no stamp twice and as many stamps as the series says ([`super::stock_adds_up`]), no
+/// other number is left out.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
     found_by(Predicate::SerialsInRange, ledger)

@@ -8,9 +8,8 @@ use super::{Tables, Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{SeriesCode, StampNumber};
 use crate::domain::order::{Order, OrderState};
-use crate::domain::recovery::Origin;
 use crate::domain::series::Series;
-use crate::domain::stamping::Stamping;
+use crate::domain::stamping::{Origin, Stamping};
 
 #[must_use]
 pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {

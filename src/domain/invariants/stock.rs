@@ -8,9 +8,8 @@ use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::SeriesCode;
 use crate::domain::order::{Order, OrderState};
-use crate::domain::recovery::Origin;
 use crate::domain::series::Series;
-use crate::domain::stamping::Stamping;
+use crate::domain::stamping::{Origin, Stamping};
 
 #[must_use]
 pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {

@@ -11,7 +11,7 @@ use super::stock::StockCounts;
 use super::tables::{Rows, Tables};
 use super::totals::Counted;
 use super::{money, refunds, reversals, serials, stampings};
-use crate::domain::recovery::Origin;
+use crate::domain::stamping::Origin;
 use crate::domain::{Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode, Stamping};
 
 type WithRefund = (Payment, Option<Refund>);

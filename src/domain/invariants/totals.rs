@@ -8,7 +8,7 @@ use super::{Violation, found_by};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::order::{Order, OrderState};
 use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
-use crate::domain::recovery::Origin;
+use crate::domain::stamping::Origin;
 use crate::domain::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;

@@ -8,7 +8,8 @@ use std::iter::once;
 
 use super::LedgerView;
 use crate::domain::names::{OrderId, PaymentId, PaymentName};
-use crate::domain::payment::Payment;
+use crate::domain::payment::{Payment, PaymentDetails};
+use crate::limits;
 
 /// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
@@ -29,6 +30,19 @@ fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)
 #[must_use]
 pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
     split(name, id).filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix)).map(|(_, uuid)| uuid)
+}
+
+impl Payment {
+    /// The details with which a new record of it gets the same fee and aliases.
+    pub(crate) fn details(&self) -> PaymentDetails {
+        let ids = || once(&self.name.payment_id).chain(&self.aliases);
+        let is_implied = |alias: &PaymentId| ids().any(|id| implied_alias(&self.name, id).as_ref() == Some(alias));
+        let mut other_ids: Vec<_> = self.aliases.iter().filter(|alias| !is_implied(alias)).cloned().collect();
+        // A request has room for one more id only as its exclusive one, which is recorded first.
+        let exclusive_id = (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
+        other_ids.truncate(limits::PAYMENT_OTHER_IDS_MAX);
+        PaymentDetails { fee: self.fee, other_ids, exclusive_id }
+    }
 }
 
 /// Returns the other ways in which the gateway writes the id of `name`.

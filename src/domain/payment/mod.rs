@@ -1,14 +1,15 @@
-//! Payments: their outcomes, and the reversals and corrections that undo them.
+//! Payments: their outcomes and refunds, and the reversals and corrections that undo them.
 
 mod balance;
 mod correction;
+#[doc(hidden)]
+pub mod refund;
 mod reversal;
 
 pub use balance::Balance;
 pub use correction::{Correction, CorrectionReason, Undone};
 pub use reversal::{Reversal, ReversalKind, ReversedAmount, ReversedPayment};
 
-use super::ledger::payment_ids;
 use super::names::{InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, checked_range};
 use super::series::SerialRange;
 use crate::limits;
@@ -43,17 +44,6 @@ impl Payment {
     #[must_use]
     pub fn withdrawn(&self) -> Rupiah {
         self.reversals.iter().fold(self.reversed(), |rest, reversal| rest.minus(reversal.refund_part))
-    }
-
-    /// The details with which a new record of it gets the same fee and aliases.
-    pub(crate) fn details(&self) -> PaymentDetails {
-        let ids = || std::iter::once(&self.name.payment_id).chain(&self.aliases);
-        let is_implied = |alias: &PaymentId| ids().any(|id| payment_ids::implied_alias(&self.name, id).as_ref() == Some(alias));
-        let mut other_ids: Vec<_> = self.aliases.iter().filter(|alias| !is_implied(alias)).cloned().collect();
-        // A request has room for one more id only as its exclusive one, which is recorded first.
-        let exclusive_id = (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
-        other_ids.truncate(limits::PAYMENT_OTHER_IDS_MAX);
-        PaymentDetails { fee: self.fee, other_ids, exclusive_id }
     }
 
     /// The aliases, as names.

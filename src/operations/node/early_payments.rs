@@ -1,7 +1,7 @@
 //! Leader task that issues the orders whose payments arrived ahead of them after a restore.
 //!
-//! A gateway may retry before the portal has placed a lost order again. The payment is then a refund
-//! due, which the open recovery holds. The task only proposes; the ledger decides again.
+//! A gateway may retry before the portal has placed a lost order again. The payment is then a
+//! refund due, which the open recovery holds. The task only proposes; the ledger decides again.
 
 use crate::domain::recovery::RecoveryCommand;
 use crate::domain::{self, Command, LedgerView as _, Outcome, Place, RefundReason};

@@ -13,7 +13,7 @@ use tempfile::NamedTempFile;
 use super::evidence::is_executed;
 use crate::domain::ledger::payment_ids;
 use crate::domain::payment::{PaymentDetails, Undone};
-use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects, receipt};
+use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{
     AccountId, Command, LedgerTime, LedgerView, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange,
@@ -23,6 +23,7 @@ use crate::operations::audit::render_line;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
 use crate::storage::audit::{AuditRecord, AuditedCommand};
+use crate::storage::codec::receipt;
 
 /// The files that were written. One that would be empty is left out.
 #[derive(Debug, Clone, Default)]

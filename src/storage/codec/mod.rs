@@ -22,6 +22,7 @@ mod correction;
 mod entry;
 mod fields;
 mod payment;
+pub(crate) mod receipt;
 mod record;
 mod recovery;
 mod refund;

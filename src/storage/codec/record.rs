@@ -6,7 +6,7 @@ use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
 use super::reply::{gap_from_proto, gap_to_proto};
 use super::{checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto, required, serial_range};
-use crate::domain::recovery::SeriesRecovery;
+use crate::domain::series::SeriesRecovery;
 use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;

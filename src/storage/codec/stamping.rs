@@ -3,7 +3,7 @@
 use prost::Message;
 
 use super::{checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place, place_to_proto};
-use crate::domain::recovery::{Origin, StampingRecovery};
+use crate::domain::stamping::{Origin, StampingRecovery};
 use crate::domain::{LedgerTime, SeriesCode, StampNumber, Stamping};
 use crate::proto::storage as proto;
 use crate::storage::StorageError;

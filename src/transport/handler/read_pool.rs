@@ -67,8 +67,8 @@ impl ReadPool {
         self.run_in(slot, read).await
     }
 
-    /// Like [`Self::run`], but waits for room in the queue. It is for a write that has taken effect,
-    /// and whose admission bounds the waiting.
+    /// Like [`Self::run`], but waits for room in the queue. It is for a write that has taken
+    /// effect, and whose admission bounds the waiting.
     pub(super) async fn run_unshed<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,

@@ -7,7 +7,7 @@ use tonic::{Request, Response, Status};
 
 use super::Issuance;
 use crate::consensus::Consistency;
-use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, receipt};
+use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand};
 use crate::domain::{
     Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, PaymentDetails, Refusal, Reply,
     SerialRange, SeriesCode,
@@ -15,6 +15,7 @@ use crate::domain::{
 use crate::proto::v1;
 use crate::proto::v1::receipt_service_server::ReceiptService;
 use crate::storage::StorageError;
+use crate::storage::codec::receipt;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{Handler, unexpected_reply};
 use crate::transport::ledger_node::LedgerNode;
@@ -67,8 +68,8 @@ impl<N: LedgerNode> Handler<N> {
         self.receipt_of_sale(sale, deadline).await
     }
 
-    /// Returns the receipt of a stamping that was made at `log_index`. It is built from the records,
-    /// so a repeat gets the same one.
+    /// Returns the receipt of a stamping that was made at `log_index`. It is built from the
+    /// records, so a repeat gets the same one.
     pub(super) async fn receipt_of_stamping(
         &self,
         (order, document): (OrderId, DocumentDigest),
@@ -89,8 +90,8 @@ impl<N: LedgerNode> Handler<N> {
         Ok(receipt::encode((&sale, sale_key), Some((&stamping, self.key_of_series(it.series, deadline).await?))))
     }
 
-    /// Checks that each part of a receipt was made with the key of its series, and that its order has
-    /// not gone to another account. The ledger cannot see either for a stamping.
+    /// Checks that each part of a receipt was made with the key of its series, and that its order
+    /// has not gone to another account. The ledger cannot see either for a stamping.
     async fn check_receipt(
         &self,
         sale: &LostSale,

@@ -5,8 +5,11 @@ use std::time::{Duration, Instant};
 use super::Issuance;
 use crate::consensus::Consistency;
 use crate::domain::serial_code;
-use crate::domain::{DocumentDigest, LedgerView, SeriesCode, StampNumber, drill, restore, serial_keys};
+use crate::domain::{
+    DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore, serial_keys,
+};
 use crate::proto::v1;
+use crate::storage::StorageError;
 use crate::storage::codec::corrupt;
 use crate::transport::errors::Failure;
 use crate::transport::ledger_node::LedgerNode;
@@ -60,29 +63,8 @@ impl<N: LedgerNode> Issuance<N> {
             number: number.get(),
             ..Default::default()
         };
-        let look_up = move |view: &N::View| {
-            let Some(holder) = view.holder(series, number)? else {
-                let series = view.series(series)?;
-                let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
-                return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
-            };
-            let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
-            let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
-            let stamping = match view.document(series, number)? {
-                Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
-                None => None,
-            };
-            let (recovery, found) = (view.totals()?.recovery, view.series(series)?);
-            // Another serial went onto a document in its place, so nothing is known of this one.
-            let is_replaced = order.issue().is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
-            if stamping.is_none() && is_replaced && recovery.has_begun() {
-                return Ok((found, Err(v1::SerialStatus::Gap)));
-            }
-            let unconfirmed = stamping.is_none() && found.as_ref().is_some_and(|found| recovery.is_unconfirmed(&order, found));
-            Ok((found, Ok((order, stamping, unconfirmed))))
-        };
         let with_keys = move |view: &N::View| {
-            let (series, held) = look_up(view)?;
+            let (series, held) = look_up(view, series, number)?;
             Ok((serial_keys::of_records(&view.totals()?, series.as_ref()), series, held))
         };
         let (mark, (keys, series, held)) = self.handler.read(consistency, within, with_keys).await?;
@@ -104,7 +86,8 @@ impl<N: LedgerNode> Issuance<N> {
         }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
         response.unconfirmed = unconfirmed;
-        // A receipt may have put a stamping back after its order was voided, or later than its sale.
+        // A receipt may have put a stamping back after its order was voided, or later than its
+        // sale.
         if let Some(stamping) = stamping {
             response.set_status(v1::SerialStatus::Stamped);
             response.stamped_at_ms = wire::ms(stamping.at.0);
@@ -118,6 +101,35 @@ impl<N: LedgerNode> Issuance<N> {
         }
         Ok(response)
     }
+}
+
+/// A serial's order, its stamping and whether it is unconfirmed, or else its status.
+type Held = Result<(Order, Option<Stamping>, bool), v1::SerialStatus>;
+
+fn look_up<V: LedgerView<Error = StorageError>>(
+    view: &V,
+    series: SeriesCode,
+    number: StampNumber,
+) -> Result<(Option<Series>, Held), StorageError> {
+    let Some(holder) = view.holder(series, number)? else {
+        let series = view.series(series)?;
+        let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
+        return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
+    };
+    let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
+    let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
+    let stamping = match view.document(series, number)? {
+        Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
+        None => None,
+    };
+    let (recovery, found) = (view.totals()?.recovery, view.series(series)?);
+    // Another serial went onto a document in its place, so nothing is known of this one.
+    let is_replaced = order.issue().is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
+    if stamping.is_none() && is_replaced && recovery.has_begun() {
+        return Ok((found, Err(v1::SerialStatus::Gap)));
+    }
+    let unconfirmed = stamping.is_none() && found.as_ref().is_some_and(|found| recovery.is_unconfirmed(&order, found));
+    Ok((found, Ok((order, stamping, unconfirmed))))
 }
 
 fn forged() -> v1::VerifySerialResponse {

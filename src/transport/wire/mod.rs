@@ -15,7 +15,7 @@ pub(crate) use history::events;
 pub use history::logged_command;
 pub use payments::{correction, payment_state_of, reversed_payment};
 
-use crate::domain::recovery::Origin;
+use crate::domain::stamping::Origin;
 use crate::domain::{
     KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason,
     Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,

@@ -1,5 +1,5 @@
-//! The commands of a recovery on the wire. Their events are those of the ordinary commands that they
-//! stand for, so a consumer needs to know nothing of them.
+//! The commands of a recovery on the wire. Their events are those of the ordinary commands that
+//! they stand for, so a consumer needs to know nothing of them.
 
 use super::history::{order_ended, order_voided, payment_recorded};
 use super::{correction, idr, ms, payment_name, payments, serial_range};

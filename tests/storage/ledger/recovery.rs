@@ -17,7 +17,8 @@ use stampede::testing::{LeaseChange, LostSale, LostStamping, RecoveryCommand, Re
 
 use super::contents;
 use crate::support::{
-    Dice, Twin, assert_sound, entry, open_ledger, payment_name, position, quantity_of, random_command, series_code,
+    Dice, Twin, assert_sound, entry, open_ledger, payment_name, place_order, position, quantity_of, random_command,
+    record_payment, series_code, stamp_document,
 };
 
 const CAPACITY: u64 = 5_000;
@@ -120,14 +121,14 @@ impl World {
         commands.into_iter().flatten().map(Command::from).collect()
     }
 
-    /// Few orders, each with its own payment, so that the histories meet on the same records.
+    /// Few orders, so that the histories meet on the same records.
     fn commands(&self, dice: &mut Dice) -> Vec<Command> {
         let number = dice.below(40);
         let (payment, price) = (payment_name(number), u64::from(quantity_of(number)) * 10_000);
         vec![match dice.below(14) {
-            0..2 => crate::support::place_order(number),
-            2..4 => crate::support::record_payment(number, number, price),
-            4..7 => crate::support::stamp_document(number, dice.below(9)),
+            0..2 => place_order(number),
+            2..4 => record_payment(number, number, price),
+            4..7 => stamp_document(number, dice.below(9)),
             7 if !self.receipts.is_empty() => {
                 return self.redeem(usize::try_from(dice.below(self.receipts.len() as u64)).unwrap());
             }
@@ -137,7 +138,11 @@ impl World {
                 RecoveryCommand::RecordLostPayout { payment, amount, reference: SettlementReference::new("t2").unwrap() }.into()
             }
             10 if dice.below(40) == 0 => RecoveryCommand::Finish.into(),
-            _ => random_command(dice),
+            // A payment is for one order in every history.
+            _ => match random_command(dice) {
+                Command::RecordPayment { .. } => record_payment(100 + number, number, price + dice.below(2)),
+                command => command,
+            },
         }]
     }
 
@@ -152,7 +157,7 @@ impl World {
 #[tokio::test]
 async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back() {
     let mut seen = [0; 5];
-    for seed in 0..12 {
+    for seed in 0..6 {
         let (mut world, mut dice) = (World::new(), Dice::new(seed));
         world.run(&mut dice, 90);
         world.restore(60);

@@ -43,7 +43,8 @@ pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
     if !recovery.has_begun() {
         return Ok(Decision::refused(step.place, Refusal::NotRestored));
     }
-    // Gateways would retry their held payments only after the recovery had stopped waiting for them.
+    // Gateways would retry their held payments only after the recovery had stopped waiting for
+    // them.
     if recovery.terms.holds_traffic {
         return Ok(Decision::refused(step.place, Refusal::TrafficHeld));
     }

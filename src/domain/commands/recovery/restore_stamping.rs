@@ -1,8 +1,8 @@
 //! `RestoreStamping`: puts a code back on the document that it is printed on.
 //!
-//! It uses one of the order's stamps. If the buyer has used or lost them all meanwhile, the document
-//! still verifies, and the stamp counts as a loss. If the document has been stamped again, it has
-//! already used a stamp, and keeps both codes.
+//! It uses one of the order's stamps. If the buyer has used or lost them all meanwhile, the
+//! document still verifies, and the stamp counts as a loss. If the document has been stamped again,
+//! it has already used a stamp, and keeps both codes.
 
 use super::restore_sale::{Claim, claim};
 use super::{Step, done};
@@ -10,9 +10,9 @@ use crate::domain::commands::series_of_order;
 use crate::domain::decision::{Change, Decision, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::order::{Order, OrderState};
-use crate::domain::recovery::{LostStamping, Origin, RecoveryCounts, StampingRecovery};
+use crate::domain::recovery::{LostStamping, RecoveryCounts};
 use crate::domain::series::SerialRange;
-use crate::domain::stamping::Stamping;
+use crate::domain::stamping::{Origin, Stamping, StampingRecovery};
 use crate::planted::RestoreBug;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, lost: LostStamping) -> Result<Decision, V::Error> {

@@ -83,8 +83,8 @@ impl IndexWriter {
     }
 }
 
-/// After a restore, a stamping may have serials outside its order's range. Each is a range of its own
-/// in the index of holders.
+/// After a restore, a stamping may have serials outside its order's range. Each is a range of its
+/// own in the index of holders.
 fn holder_keys(order: &Order, stamping: &Stamping) -> impl Iterator<Item = Vec<u8>> {
     let outside = stamping.serials().filter(|(series, number)| !order.holds(*series, *number));
     outside.map(|(series, number)| keys::holder(series, number))

@@ -3,8 +3,8 @@
 //! A payment that could not issue stamps is due in full, from the entry that recorded it. For a
 //! voided order, the share that is due is set by the policy in force at the void.
 
-use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
-use super::payment::PaymentOutcome;
+use super::PaymentOutcome;
+use crate::domain::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refund {

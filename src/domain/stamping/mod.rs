@@ -1,7 +1,10 @@
 //! Stampings (*pembubuhan*): the permanent binding of a serial number to a document's digest.
 
+pub(crate) mod recovery;
+
+pub(crate) use recovery::{Origin, StampingRecovery};
+
 use super::names::{DocumentDigest, LedgerTime, OrderId, Place, SeriesCode, StampNumber};
-use super::recovery::StampingRecovery;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stamping {

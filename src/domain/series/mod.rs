@@ -1,7 +1,10 @@
 //! Series: ranges of serial numbers with one face value. Numbers are issued in order, each once.
 
+pub(crate) mod recovery;
+
+pub(crate) use recovery::SeriesRecovery;
+
 use super::names::{InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range};
-use super::recovery::SeriesRecovery;
 use crate::limits;
 
 /// Fingerprint of the serial key of a series, which does not reveal the key. Two nodes with

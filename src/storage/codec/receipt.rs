@@ -7,20 +7,20 @@
 //! stamping  document(32) series(3) number(8) time(8)
 //! ```
 //!
-//! Numbers are big-endian. A name has its length in one byte before it, and is empty if absent. Each
-//! part has a tag of 16 bytes over everything before the tags, made with the serial key of that
-//! part's series. So a key that has leaked forges no receipt for a later series. Receipts outlive
-//! any version of this file, and the tests freeze the format.
+//! Numbers are big-endian. A name has its length in one byte before it, and is empty if absent.
+//! Each part has a tag of 16 bytes over everything before the tags, made with the serial key of
+//! that part's series. So a key that has leaked forges no receipt for a later series. Receipts
+//! outlive any version of this file, and the tests freeze the format.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-use super::{LostSale, LostStamping};
 use crate::domain::names::{
     AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use crate::domain::order::Order;
 use crate::domain::payment::{Payment, PaymentDetails};
+use crate::domain::recovery::{LostSale, LostStamping};
 use crate::domain::serial_code::{RECEIPT_TAG_BYTES, SerialKey, same_in_constant_time};
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::series::{KeyCheck, SerialRange};

@@ -1,0 +1,214 @@
+//! The ledger's state and commands after a restore, and the serial leases that prepare for one.
+//!
+//! The lost history may have used, voided or paid out anything that was unused or due at the
+//! recovery point. So after a restore:
+//!
+//! - A stamp that was sold before is *unconfirmed*. Its first use gets a *replacement* serial, and
+//!   its own serial goes onto a document only by the receipt of a lost stamping.
+//! - While the recovery is *open*, no refund is settled and no buyer voids an order.
+//!   A payment that arrived ahead of its lost order issues that order's stamps once it is placed.
+//!
+//! With *serial leases*, a series issues only below a ceiling that the backup target knows, so a
+//! restore can continue above it.
+
+use std::sync::Arc;
+
+use super::command::Command;
+use super::decision::Outcome;
+use super::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentName, Rupiah, SeriesCode, SettlementReference, StampNumber,
+};
+use super::order::{Issue, Order};
+use super::payment::{Correction, PaymentDetails, PaymentOutcome};
+use super::series::{SerialRange, Series};
+use crate::planted::RestoreBug;
+
+/// The part of the totals that concerns restores. Its default is that of a ledger without any.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Recovery {
+    /// The log index at which the latest recovery began, or 0.
+    pub began_at_index: u64,
+    /// As the latest restore gave them. `Resume` clears `holds_traffic`.
+    pub terms: RecoveryTerms,
+    /// Set until the payouts of the lost history are reconciled.
+    pub open: Option<OpenRecovery>,
+    /// How long recoveries were open in all, and when the last one ended.
+    pub void_delay_ms: u64,
+    pub finished_at: LedgerTime,
+    pub counts: RecoveryCounts,
+    pub leases: SerialLeases,
+}
+
+/// Where an open recovery began. A second restore during it changes neither field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OpenRecovery {
+    pub since_index: u64,
+    /// The ledger's time at the recovery point.
+    pub since: LedgerTime,
+}
+
+/// What is known, and what cannot be known, of the lost histories.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RecoveryCounts {
+    /// Stamps that may be on a lost document although the buyer can use them again: those that were
+    /// unused at the latest restore or whose sale was put back, less those that a receipt explains.
+    pub unconfirmed_stamps: u64,
+    /// An upper bound of their value, which is exact if all series have one face value.
+    pub unconfirmed_value: Rupiah,
+    /// Stampings that were put back when their order had no unused stamp left. They are a loss.
+    pub surplus_stamps: u64,
+    pub surplus_value: Rupiah,
+    pub sales_restored: u64,
+    pub stampings_restored: u64,
+    pub payments_reapplied: u64,
+    pub lost_payouts: u64,
+}
+
+/// Where the ceilings of the series are recorded.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SerialLeases {
+    /// Counts the changes, so that a delayed [`LeaseChange`] cannot undo a later one.
+    pub revision: u64,
+    /// The backup target that has the ceilings. Without one, no ceiling applies.
+    pub target: Option<Arc<str>>,
+    /// The number of the target's lease record that the ceilings come from.
+    pub record: u64,
+}
+
+impl Recovery {
+    /// Whether the ledger was restored at a feature level that has these rules.
+    #[must_use]
+    pub const fn has_begun(&self) -> bool {
+        self.began_at_index > 0
+    }
+
+    /// Whether a lost history may have put the unused serials of `order` on documents. `series` is
+    /// the order's.
+    #[must_use]
+    pub fn is_unconfirmed(&self, order: &Order, series: &Series) -> bool {
+        let is_from_before =
+            |issue: &Issue| issue.place.log_index < self.began_at_index || series.is_skipped(issue.first.get());
+        self.has_begun() && order.issue().is_some_and(is_from_before)
+    }
+
+    /// The start of the void window of an order. The time in which voids were refused does not
+    /// count.
+    #[must_use]
+    pub fn void_window_start(&self, issued_at: LedgerTime) -> LedgerTime {
+        LedgerTime(issued_at.0 + self.void_delay_ms.min(self.finished_at.0.saturating_sub(issued_at.0)))
+    }
+
+    /// Whether the series may issue `stamps` more.
+    #[must_use]
+    pub fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
+        // The ceiling is exclusive, as is the sum.
+        self.leases.target.is_none()
+            || series.next_number() + stamps <= series.recovery.ceiling
+            || RestoreBug::IssueAboveCeiling.is_active()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RecoveryCommand {
+    /// Written by a restore, after its gaps. It opens the recovery, and ends any serial leases.
+    Begin(RecoveryTerms),
+    /// Ends the hold on traffic.
+    Resume,
+    /// States that the payouts of the lost history are recorded, and releases refunds and voids.
+    Finish,
+    /// Puts a lost sale back. The node has verified its receipt.
+    RestoreSale(LostSale),
+    /// Puts a lost stamping back. The node has verified its receipt.
+    RestoreStamping(LostStamping),
+    /// Proposed by the leader. Issues an order for a payment that arrived ahead of it.
+    ReapplyPayment { payment: PaymentName },
+    /// Records a transfer to a buyer that the lost history may have made.
+    RecordLostPayout { payment: PaymentName, amount: Rupiah, reference: SettlementReference },
+    /// Proposed by the leader, once the target has the ceilings.
+    SetLeases(LeaseChange),
+}
+
+impl From<RecoveryCommand> for Command {
+    fn from(command: RecoveryCommand) -> Self {
+        Self::Recovery(Box::new(command))
+    }
+}
+
+/// What a restore knows, and what its operator asked for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RecoveryTerms {
+    /// Orders, payments, stampings and voids are refused until `Resume`.
+    pub holds_traffic: bool,
+    /// They are refused for good, and so are receipts. No later restore clears this.
+    pub is_rehearsal: bool,
+    /// Leases prove that no lost history issued a series that the ledger lacks, so a new series
+    /// needs no floor.
+    pub knows_all_series: bool,
+    /// Another restore of this history may have opened any series, so a new one needs a serial key
+    /// that was added after this restore.
+    pub needs_new_key: bool,
+}
+
+/// An order and the payment that issued it, as a receipt states them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LostSale {
+    pub order: OrderId,
+    /// Needed only if the ledger lacks the order.
+    pub account: Option<AccountId>,
+    pub serials: SerialRange,
+    pub payment: PaymentName,
+    /// Including the fee.
+    pub amount: Rupiah,
+    pub details: PaymentDetails,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LostStamping {
+    pub order: OrderId,
+    pub document: DocumentDigest,
+    pub series: SeriesCode,
+    pub number: StampNumber,
+    pub at: LedgerTime,
+}
+
+/// New values for [`SerialLeases`] and for the ceilings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeaseChange {
+    /// The revision that it replaces. It is refused at any other.
+    pub revision: u64,
+    /// `None` ends the leases, and clears every ceiling.
+    pub target: Option<Arc<str>>,
+    pub record: u64,
+    /// A series that is not listed keeps its ceiling, unless the target changes. An unknown one is
+    /// ignored.
+    pub ceilings: Vec<(SeriesCode, u64)>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "an outcome has it in a box")]
+pub enum RecoveryOutcome {
+    /// The command says all that happened. It is also the outcome of every replay of a sale.
+    Done,
+    /// Of `RestoreSale` and `ReapplyPayment`.
+    Sold(SaleEffects),
+    /// A lost payout was the refund of a lost void. The order is voided, and its refund settled.
+    VoidedAndSettled { order: OrderId },
+}
+
+impl From<RecoveryOutcome> for Outcome {
+    fn from(outcome: RecoveryOutcome) -> Self {
+        Self::Recovery(Box::new(outcome))
+    }
+}
+
+/// The steps that completed a sale, in their order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SaleEffects {
+    pub order: OrderId,
+    /// The price of the order, if the ledger lacked it. It is placed as one that has expired.
+    pub placed: Option<Rupiah>,
+    /// The earlier record of the payment, as a refund due, which is undone.
+    pub corrected: Option<Correction>,
+    /// The payment as it is recorded now: its name, amount, fee and outcome.
+    pub recorded: Option<(PaymentName, Rupiah, Rupiah, PaymentOutcome)>,
+}
