@@ -136,9 +136,10 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         }
     };
     // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
-    // the sum saturates.
+    // the sum saturates. Only an order that a receipt has put back never awaited its payment.
     let expires_at_ms_min = record.placed_at_ms.saturating_add(limits::PAYMENT_WINDOW_MS_MIN);
-    if record.expires_at_ms < expires_at_ms_min {
+    let is_put_back = record.expires_at_ms == record.placed_at_ms && !matches!(state, OrderState::AwaitingPayment);
+    if record.expires_at_ms < expires_at_ms_min && !is_put_back {
         let cause = format_args!("expires_at_ms must be {expires_at_ms_min} or later, is {}", record.expires_at_ms);
         return Err(corrupt(what, cause));
     }
