@@ -6,7 +6,7 @@
 //!             and synced before the node's first vote
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
 //! RESTORING   present until a restore is complete; no node starts on the directory meanwhile
-//! RECOVERED   the new clusters that restores have made with this directory; the node never reads it
+//! RECOVERED   the clusters that restores have made from this directory; no node reads it
 //! ADDRESSES   member addresses that were set offline, until the log has them
 //! INTEGRITY   the node's latest starts, its repairs, and any fork
 //! MARK        a lower bound of what the log holds

@@ -180,7 +180,7 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
     ));
 }
 
-/// Under `sudo` the new files belong to root. The serial key, or a folder above, shows the node's user.
+/// Under `sudo` the new files belong to root. The serial key or a folder shows the node's user.
 fn warn_of_owner(config: &Config) {
     let (dir, owner) = (&config.node.data_dir, |path: &Path| Some(path.metadata().ok()?.uid()));
     let around = [Some(config.serials.key_file.as_path()), Some(dir), dir.parent()];

@@ -50,7 +50,7 @@ pub(crate) struct SourceArgs {
     #[arg(long = "discard", value_name = "DIR")]
     discarded: Vec<PathBuf>,
     /// Backup target of the old cluster, whose archive and lease log are used too; may be repeated
-    /// [default: the one with the ledger's serial leases, and backup.target if it is the old cluster's]
+    /// [default: that of the ledger's serial leases, and backup.target if it is the old cluster's]
     #[arg(long = "target", value_name = "TARGET")]
     targets: Vec<Location>,
     #[command(flatten)]

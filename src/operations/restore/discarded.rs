@@ -121,8 +121,8 @@ impl DiscardedWrites {
         })
     }
 
-    /// An entry that may not be committed gets no receipt, because another may have its serials. Its
-    /// settlements are listed, because a clerk records them after the transfer.
+    /// An entry that may not be committed gets no receipt, because another may have its serials.
+    /// Its settlements are listed, because a clerk records them after the transfer.
     pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
         self.records.add(render_line(bytes).map_err(io::Error::other));
         for AuditedCommand { command, reply, .. } in record.body.commands().iter().filter(|audited| is_executed(audited)) {

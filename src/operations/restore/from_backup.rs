@@ -1,6 +1,6 @@
 //! Restore from a backup and the archived records after it.
 //!
-//! The ledger starts from the files of a verified backup, if there is one, and replays what follows.
+//! The ledger starts from the files of a verified backup, if there is one, and replays the rest.
 //! A backup contains the whole audit trail, so it can also be replayed from the start, and up to a
 //! restore point that lies before it.
 

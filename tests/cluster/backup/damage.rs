@@ -117,9 +117,10 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
 
 #[test]
 fn wrong_ledger_with_correct_hashes_is_refused() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let (mut cluster, target) = (one_node(), Folder::new());
     sell(&cluster);
     target.json(&cluster, "create", &[]);
+    cluster.kill(1);
     for (table, is_digest_adjusted, cause) in [
         (Table::Payments, false, "its records hash to"),
         (Table::Audit, false, "expected record 0"),
