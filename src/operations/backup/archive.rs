@@ -159,6 +159,11 @@ impl Segment {
         }
     }
 
+    /// Returns the hash of its last record, which needs no key, or `None` as [`Self::links`].
+    pub(crate) async fn last_hash(&self, target: &Target) -> Result<Option<AuditHash>, Failure> {
+        Ok(self.links(target).await?.and_then(|links| links.at(self.last_index)))
+    }
+
     /// Returns its records. [`Code::VerificationFailed`] means that it is damaged or foreign, and
     /// [`Code::Denied`] that the target has no identity for it.
     pub(crate) async fn read(&self, target: &Target, cluster_id: &str) -> Result<Vec<Vec<u8>>, Failure> {

@@ -8,9 +8,10 @@ use std::collections::{BTreeSet, HashSet};
 use super::discarded::DiscardedWrites;
 use super::old_members::OldMember;
 use super::trail::Trail;
+use crate::domain::payment::Undone;
 use crate::domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use crate::domain::restore::Discarded;
-use crate::domain::{Command, Outcome, PaymentOutcome};
+use crate::domain::{Command, Outcome, PaymentName, PaymentOutcome, Rupiah};
 use crate::limits::RECOVER_CONTINUATION_BYTES_MAX;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::access::AccessChange;
@@ -77,6 +78,10 @@ pub(super) struct Evidence {
     /// The refusal of a floor, for each thing that could contradict one but cannot be read.
     pub(super) unreadable: Vec<Failure>,
     pub(super) revocations: Vec<ClusterCommand>,
+    /// The committed `ReversePayment` commands, each with its payment.
+    pub(super) reversals: Vec<(PaymentName, Command)>,
+    /// A `RecordLostPayout` for each committed payout, with its payment and amount.
+    pub(super) payouts: Vec<(PaymentName, Rupiah, Command)>,
     /// The terms of each discarded restore. One from before feature level 2 has the defaults.
     pub(super) restores: Vec<RecoveryTerms>,
     /// The old cluster's latest known leases.
@@ -132,6 +137,9 @@ impl Evidence {
         }
         self.entries += 1;
         executed().for_each(|audited| self.note_command(audited));
+        if is_committed {
+            executed().for_each(|audited| self.note_money_returned(audited));
+        }
         match &record.body {
             AuditBody::Membership(membership) => self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes)),
             AuditBody::Commands { batch, cluster: Some(ClusterOutcome::Done), .. } => {
@@ -168,6 +176,32 @@ impl Evidence {
                     self.restores.pop_if(|last| *last == RecoveryTerms::default());
                     self.restores.push(terms);
                 }
+            }
+            _ => {}
+        }
+    }
+
+    fn note_money_returned(&mut self, audited: &AuditedCommand) {
+        let (None, command) = audited.command.in_ledger() else { return };
+        match (command, &audited.reply.outcome) {
+            (Command::ReversePayment { .. }, Outcome::PaymentReversed(reversed)) => {
+                self.reversals.push((reversed.payment.clone(), command.clone()));
+            }
+            (Command::SettleRefund { payment, amount, reference }, _) => {
+                let payout = RecoveryCommand::RecordLostPayout {
+                    payment: payment.clone(),
+                    amount: *amount,
+                    reference: reference.clone(),
+                };
+                self.payouts.push((payment.clone(), *amount, payout.into()));
+            }
+            (Command::Recovery(recovery), _) => {
+                if let RecoveryCommand::RecordLostPayout { payment, amount, .. } = &**recovery {
+                    self.payouts.push((payment.clone(), *amount, command.clone()));
+                }
+            }
+            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
+                self.payouts.retain(|(payment, ..)| *payment != correction.payment);
             }
             _ => {}
         }

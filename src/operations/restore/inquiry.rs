@@ -83,8 +83,9 @@ impl<'a> Inquiry<'a> {
     /// Notes where an archive ends, for [`Self::check_stopped`]. Returns whether it has a segment.
     pub(super) async fn watch(&mut self, target: &Target) -> Result<bool, Failure> {
         let end = archive_end(target).await?;
-        if self.archives.iter().all(|(location, _)| location != target.location()) {
-            self.archives.push((target.location().clone(), end));
+        let location = absolute(target.location());
+        if self.archives.iter().all(|(known, _)| *known != location) {
+            self.archives.push((location, end));
         }
         Ok(end.is_some())
     }
@@ -96,8 +97,8 @@ impl<'a> Inquiry<'a> {
             let message = format!("{target} holds cluster {}, not cluster {}", owner.cluster_id, self.cluster_id);
             return Err(Failure::new(Code::RefusedForSafety, message, "pass the old cluster's backup.target"));
         }
-        self.given.push(target.location().clone());
-        self.visited.push(target.location().clone());
+        self.given.push(absolute(target.location()));
+        self.visited.push(absolute(target.location()));
         self.read(&TargetHistory { target, owner: &owner, kept, work_dir, observer: self.observer }).await
     }
 
@@ -258,7 +259,9 @@ impl<'a> Inquiry<'a> {
 
     /// Points out a configuration that an old cluster or an earlier restore had too.
     pub(super) fn warn_of_configuration(&self, node: &NewNode, chain: &Chain) {
-        if let Some(own) = node.backup_target.as_ref().filter(|own| self.archives.iter().any(|(old, _)| old == *own)) {
+        if let Some(own) =
+            node.backup_target.as_ref().map(absolute).filter(|own| self.archives.iter().any(|(old, _)| old == own))
+        {
             self.observer.note(&format!(
                 "warning: backup.target is still {own}, which belongs to an old cluster, so the new one can take no backup; set \
                  a new location on every node before you start them"
@@ -281,6 +284,14 @@ impl<'a> Inquiry<'a> {
     /// Whether a target of the old cluster, or of an earlier restore, was read.
     pub(super) fn has_read_a_target(&self) -> bool {
         !self.archives.is_empty()
+    }
+}
+
+/// The lease logs name a folder by its absolute path.
+fn absolute(location: &Location) -> Location {
+    match location {
+        Location::Folder(path) => Location::Folder(std::path::absolute(path).unwrap_or_else(|_| path.clone())),
+        Location::S3 { .. } => location.clone(),
     }
 }
 

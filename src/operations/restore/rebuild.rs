@@ -8,12 +8,13 @@ use std::path::Path;
 use uuid::Uuid;
 
 use super::discarded::DiscardedWrites;
+use super::evidence::Evidence;
 use super::inquiry::Inquiry;
 use super::old_members::OldMember;
 use super::trail::Trail;
 use super::{Loss, NewNode, Restored};
 use crate::domain::recovery::RecoveryCommand;
-use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome};
+use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, PaymentName, Rupiah};
 use crate::operations::backup::leases::{Chain, Successor, SuccessorSeries, Takeover, terms_of};
 use crate::operations::backup::manifest::Member;
 use crate::operations::backup::{Amount, Observer};
@@ -148,7 +149,7 @@ impl<'a> Rebuild<'a> {
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
         let (cluster_id, term) = (Uuid::now_v7().to_string(), loss.kept.position().term + 1);
-        let restored_at_index = self.record_restore(term, &loss).await?;
+        let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
         let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
         writes.write(&self.dir.ledger().view(), &self.node.keys)?;
         if !loss.terms.is_rehearsal && has_recovery_rules() && !RestoreBug::RestoreLeavesNoMark.is_active() {
@@ -196,7 +197,7 @@ impl<'a> Rebuild<'a> {
     }
 
     /// Appends the restore, its gaps and its terms. Returns the log index of `RecordRestore`.
-    async fn record_restore(&self, term: u64, loss: &Loss) -> Result<u64, Failure> {
+    async fn record_restore(&self, term: u64, loss: &Loss, evidence: &Evidence) -> Result<u64, Failure> {
         let old_cluster = Uuid::parse_str(&loss.old_cluster_id).map_err(|error| {
             let message = format!("the cluster id {:?} is invalid: {error}", loss.old_cluster_id);
             Failure::new(Code::VerificationFailed, message, "use another source")
@@ -212,13 +213,39 @@ impl<'a> Rebuild<'a> {
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
         }
+        // A hold would refuse a reversal, and a lost payout needs the recovery.
+        for (payment, reversal) in &evidence.reversals {
+            self.repeat_if_due(term, payment, None, reversal).await?;
+        }
         if has_recovery_rules() {
             self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
+            for (payment, amount, payout) in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
+                self.repeat_if_due(term, payment, Some(*amount), payout).await?;
+            }
         }
         for revocation in &loss.revocations {
             self.append(term, of_cluster(*revocation)).await?;
         }
         Ok(restored_at_index)
+    }
+
+    /// Repeats a discarded command that paid a refund which is due again, so that it is not paid
+    /// twice. The kept ledger may refuse it, and it is then only listed.
+    async fn repeat_if_due(
+        &self,
+        term: u64,
+        payment: &PaymentName,
+        amount: Option<Rupiah>,
+        command: &Command,
+    ) -> Result<(), Failure> {
+        let view = self.dir.ledger().view();
+        let (refund, time) = (view.refund(payment).map_err(failure)?, view.totals().map_err(failure)?.ledger_time);
+        if refund.is_some_and(|refund| refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)) {
+            let body = EntryBody::Commands(CommandBatch::new(time, vec![command.clone()]));
+            let entry = CommittedEntry { position: LogPosition { term, index: self.end() }, body };
+            self.dir.ledger().apply(vec![entry]).await.map_err(failure)?;
+        }
+        Ok(())
     }
 
     async fn append_commands(&self, term: u64, commands: &[Command]) -> Result<(), Failure> {

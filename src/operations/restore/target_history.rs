@@ -56,7 +56,15 @@ impl TargetHistory<'_> {
         let last_index = listed.chain(segments.iter().map(|segment| segment.last_index)).max();
         evidence.know_last_index(&self.owner.cluster_id, last_index.unwrap_or_default());
         for segment in self.segments_to_read(segments, &mut reading).await? {
-            match unless_damaged(segment.read(self.target, &self.owner.cluster_id).await)? {
+            let read = segment.read(self.target, &self.owner.cluster_id).await;
+            // A segment for earlier recipients needs no key if another source has its records.
+            if read.as_ref().is_err_and(|failure| failure.code == Code::Denied)
+                && let Some(hash) = segment.last_hash(self.target).await?
+                && evidence.knows(self.kept, segment.last_index, hash)?
+            {
+                continue;
+            }
+            match unless_damaged(read)? {
                 Ok(records) => self.note_segment(evidence, &mut reading, &segment, &records).await?,
                 Err(cause) => reading.damaged.push((segment.last_index, cause)),
             }
@@ -88,8 +96,7 @@ impl TargetHistory<'_> {
     }
 
     async fn ends_in_kept_record(&self, segment: &Segment) -> Result<bool, Failure> {
-        let records = unless_damaged(segment.read(self.target, &self.owner.cluster_id).await)?.unwrap_or_default();
-        records.last().map_or(Ok(false), |last| self.kept.has(segment.last_index, AuditHash::of(last)))
+        segment.last_hash(self.target).await?.map_or(Ok(false), |hash| self.kept.has(segment.last_index, hash))
     }
 
     async fn note_segment(

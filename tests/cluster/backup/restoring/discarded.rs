@@ -39,6 +39,7 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
     assert!(indexes.eq(point + 1..=last), "{lines}");
 
     let new = started(new);
+    assert_eq!(new.json(None, &["recover", "status"])["refunds_held"], 0, "the payout is repeated");
     let keys = new.json(None, &["key", "list"]);
     assert_eq!((keys.as_array().unwrap().len(), &keys[0]["revoked"]), (1, &json!(true)));
     assert_eq!([&stamped, &later].map(|order| serial_status(&new, order)), ["issued", "gap"]);

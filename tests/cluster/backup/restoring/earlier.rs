@@ -144,6 +144,14 @@ fn restore_of_every_node_is_explained() {
 }
 
 #[test]
+fn target_may_be_a_relative_path() {
+    let (folder, new) = (lost_cluster(), NewCluster::of(1));
+    let target = std::path::Path::new(folder.arg());
+    let mut command = new.command(&["backup", "restore", target.file_name().unwrap().to_str().unwrap(), "--floor", "CPN=9"]);
+    assert_refused(&command.current_dir(target.parent().unwrap()).output().unwrap(), 0, &[]);
+}
+
+#[test]
 fn configuration_with_the_old_target_is_pointed_out() {
     let (folder, new) = (lost_cluster(), NewCluster::of(1));
     let same = format!("backup.target={}", folder.arg());
