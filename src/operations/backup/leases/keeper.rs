@@ -120,7 +120,8 @@ impl<'a> Keeper<'a> {
             Ok(Progress::Unfinished) => {}
             Err(_) if self.task.node.leader_term() != Some(term) => {}
             Err(failure) => {
-                self.retry_at = Instant::now() + interval.min(LEASE_RETRY_DELAY);
+                let is_urgent = leases.target.is_some() && self.is_short(series);
+                self.retry_at = Instant::now() + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
                 stats.failures.add(1);
                 if stats.lease_failure.lock().replace(failure.clone()).is_none() {
                     let Failure { message, next, .. } = failure;

@@ -3,6 +3,8 @@
 //! A record is created only if its name is free, so writing the next number is a compare-and-set.
 //! Every request has a timeout, since a hung folder has none of its own.
 
+use std::path::PathBuf;
+
 use tokio::time::timeout;
 
 use super::address::Address;
@@ -10,6 +12,7 @@ use super::record::Record;
 use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, LEASE_DAMAGED_RECORDS_MAX, LEASE_REQUEST_TIMEOUT};
 use crate::operations::backup::location::Location;
 use crate::operations::backup::target::Target;
+use crate::operations::backup::volume::Volume;
 use crate::operations::exit::{Code, Failure};
 
 const LEASES: &str = "leases";
@@ -47,13 +50,8 @@ pub(super) async fn in_time<T>(location: &Location, work: impl Future<Output = R
     })
 }
 
-pub(super) async fn open(location: &Location, creates: bool) -> Result<Target, Failure> {
-    let owned = location.clone();
-    open_with(location, move || if creates { Target::open_or_create(&owned) } else { Target::open(&owned) }).await
-}
-
 /// Opens a target off the runtime's thread, which a hung mount would block.
-pub(super) async fn open_with(
+async fn open_with(
     location: &Location,
     open: impl FnOnce() -> Result<Target, Failure> + Send + 'static,
 ) -> Result<Target, Failure> {
@@ -63,11 +61,18 @@ pub(super) async fn open_with(
 
 impl Log {
     pub(super) async fn at(location: &Location) -> Result<Self, Failure> {
-        Self::read(open(location, false).await?, location).await
+        let owned = location.clone();
+        Self::read(open_with(location, move || Target::open(&owned)).await?, location).await
+    }
+
+    /// Like [`Self::at`], but creates a missing folder unless its volume is not mounted.
+    pub(super) async fn create_at(location: &Location, data_dir: Option<PathBuf>) -> Result<Self, Failure> {
+        let volume = Volume::new(location.clone(), data_dir);
+        Self::read(open_with(location, move || volume.open_or_create()).await?, location).await
     }
 
     /// `target` must have been opened at `location`.
-    pub(super) async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
+    async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
         let read = async {
             let address = Address::of(location).await;
             let objects = target.list(LEASES).await?;

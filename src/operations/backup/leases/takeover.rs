@@ -6,7 +6,7 @@
 
 use super::address::Address;
 use super::chain::{Chain, Link, next_of};
-use super::log::{self, Log, Writes};
+use super::log::{Log, Writes};
 use super::record::{self, LeasedSeries, Record, RestoreMark};
 use super::sizing::Stock;
 use crate::clock;
@@ -57,7 +57,7 @@ impl Chain {
         if let Some(location) = self.own.as_ref().map(|own| own.location.clone())
             && self.own_link().is_none()
         {
-            match async { Log::read(log::open(&location, true).await?, &location).await }.await {
+            match Log::create_at(&location, None).await {
                 // A log that the chain has not seen may be any cluster's.
                 Ok(log) if log.last_number == 0 => {
                     self.own = Some(log.address.clone());

@@ -6,12 +6,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::keeper::Keeper;
-use super::log::{self, Log};
+use super::log::Log;
 use super::stats::LeaseStats;
 use crate::domain::LedgerView as _;
 use crate::operations::backup::history::{Known, Point};
 use crate::operations::backup::location::Location;
-use crate::operations::backup::volume::Volume;
 use crate::operations::exit::{Code, Failure};
 use crate::planted::RestoreBug;
 use crate::proto::storage::HaltCause;
@@ -63,8 +62,7 @@ impl Task {
 
     /// Reads the log in `backup.target`, which is at `location`.
     pub(super) async fn read_own_target(&self, location: &Location) -> Result<Log, Failure> {
-        let volume = Volume::new(location.clone(), Some(self.settings.data_dir.clone()));
-        Log::read(log::open_with(location, move || volume.open_or_create()).await?, location).await
+        Log::create_at(location, Some(self.settings.data_dir.clone())).await
     }
 
     /// Halts the cluster if a restore has continued it, or has superseded the restore that made it.

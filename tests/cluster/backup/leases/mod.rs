@@ -41,7 +41,11 @@ impl Volume {
     }
 
     fn mount(&self) {
-        fs::rename(self.0.path("away"), self.0.path("mounted")).unwrap();
+        // A write that was in flight may have made the folder again, which a mount would hide.
+        until("the volume is back", || {
+            let _ = fs::remove_dir_all(self.0.path("mounted"));
+            fs::rename(self.0.path("away"), self.0.path("mounted")).is_ok()
+        });
     }
 
     fn records(&self) -> Vec<PathBuf> {

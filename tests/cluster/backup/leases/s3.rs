@@ -132,3 +132,29 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     start_node(&mut old, &honest);
     until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
 }
+
+#[test]
+fn target_that_never_responds_holds_orders_up_only_briefly() {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", silent.local_addr().unwrap());
+    let variables = [
+        ("AWS_ENDPOINT_URL", endpoint.as_str()),
+        ("AWS_ALLOW_HTTP", "true"),
+        ("AWS_ACCESS_KEY_ID", "test"),
+        ("AWS_SECRET_ACCESS_KEY", SECRET),
+    ];
+    let mut cluster = Cluster::new(1);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    cluster.kill(1);
+    let mut clean = Command::new("env");
+    clean
+        .args(["-i", "STAMPEDE_BACKUP_TARGET=s3://backups/silent"])
+        .args(variables.map(|(name, value)| format!("{name}={value}")));
+    cluster.start_within(1, clean);
+    pay(&cluster, &placed(&cluster, "CPN", 1));
+    until_status_says(&cluster, &["the history is not compared", "respond"]);
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success());
+}
