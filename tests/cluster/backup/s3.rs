@@ -45,7 +45,7 @@ impl Server {
         Self::start_for(&["test"])
     }
 
-    /// The user `anonymous` needs no signature.
+    /// The user `anonymous` needs no signature, and `reader` cannot write.
     pub(super) fn start_for(users: &[&str]) -> Option<Self> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let Some(program) = std::env::split_paths(&path).map(|dir| dir.join("weed")).find(|file| file.is_file()) else {
@@ -53,10 +53,11 @@ impl Server {
             return None;
         };
         let folder = tempfile::tempdir().unwrap();
-        let credentials = json!([{ "accessKey": "test", "secretKey": SECRET }]);
         let identity = |name: &&str| {
-            let credentials = if *name == "test" { credentials.clone() } else { json!([]) };
-            json!({ "name": name, "credentials": credentials, "actions": ["Admin"] })
+            let credentials =
+                if *name == "anonymous" { json!([]) } else { json!([{ "accessKey": name, "secretKey": SECRET }]) };
+            let actions = if *name == "reader" { json!(["Read", "List"]) } else { json!(["Admin"]) };
+            json!({ "name": name, "credentials": credentials, "actions": actions })
         };
         let identities = json!({ "identities": users.iter().map(identity).collect::<Vec<_>>() });
         fs::write(folder.path().join("s3.json"), identities.to_string()).unwrap();

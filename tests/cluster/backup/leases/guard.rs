@@ -1,10 +1,11 @@
 //! The history guard: a cluster that its target contradicts halts, and no other does.
 
 use std::fs;
+use std::path::Path;
 
-use super::{LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says};
-use crate::backup::assert_refused;
+use super::{FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says};
 use crate::backup::restored::NewCluster;
+use crate::backup::{assert_refused, flip_a_bit};
 use crate::harness::{Cluster, until};
 
 const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
@@ -160,4 +161,24 @@ fn restore_halts_the_old_cluster_and_its_successor_renews_in_the_same_target() {
     assert_halts(&old, "restored_elsewhere");
     pay(&new, &placed(&new, "CPN", 5_000));
     assert_eq!(volume.newest()["holder"], restored["cluster_id"]);
+}
+
+#[test]
+fn lost_or_damaged_newest_record_proves_no_ceiling() {
+    type Loss = fn(&Path);
+    let losses: [(Loss, &str); 2] =
+        [(|record| fs::remove_file(record).unwrap(), "lacks lease records"), (flip_a_bit, "leases/0000")];
+    for (lose, reason) in losses {
+        let volume = Volume::new();
+        let mut old = formed(1, &volume, &[LEASES[0], LEASES[1], LEASES[3]]);
+        volume.until_bounded();
+        pay(&old, &placed(&old, "CPN", 500));
+        until("the lease is renewed", || old.metric(1, FREE) >= Some(250));
+        until_archived(&old, &volume);
+        kill_all(&mut old);
+        lose(volume.records().last().unwrap());
+        let output = NewCluster::of(1).run(&["backup", "restore", volume.target().to_str().unwrap(), "-o", "json"]);
+        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
+    }
 }

@@ -30,10 +30,12 @@ fn start_node(cluster: &mut Cluster, variables: &Variables) {
     cluster.until_started(1);
 }
 
-/// Stops `old` once it has a backup, and restores that.
-fn restore(old: &mut Cluster, target: &str, variables: &Variables) -> Value {
-    until("a backup is taken", || old.log(1).contains("backup_created"));
-    old.kill(1);
+fn stop_after_a_backup(cluster: &mut Cluster) {
+    until("a backup is taken", || cluster.log(1).contains("backup_created"));
+    cluster.kill(1);
+}
+
+fn restore(target: &str, variables: &Variables) -> Value {
     let new = NewCluster::of(1);
     let mut command = new.command(&["backup", "restore", target, "-o", "json"]);
     let output = command.env_clear().envs(variables.iter().cloned()).output().unwrap();
@@ -101,13 +103,17 @@ fn one_of_many_conditional_writes_at_once_succeeds() {
 }
 
 #[test]
-fn lease_in_s3_is_renewed_and_a_restore_takes_it() {
-    let Some(s3) = Server::start() else { return };
+fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
+    let Some(s3) = Server::start_for(&["test", "reader"]) else { return };
     let (target, variables) = ("s3://backups/leased", s3.variables(SECRET).to_vec());
     let mut old = start(target, &variables);
     until("the lease is bounded", || old.log(1).contains("\"record\":2"));
     pay(&old, &placed(&old, "CPN", 500));
-    let gap = restore(&mut old, target, &variables)["gaps"][0].clone();
+    let mut read_only = variables.clone();
+    read_only[2].1 = "reader".to_owned();
+    stop_after_a_backup(&mut old);
+    assert_eq!(restore(target, &read_only)["gaps"][0]["basis"], "sealed");
+    let gap = restore(target, &variables)["gaps"][0].clone();
     assert!(gap["basis"] == "lease" && (500..1_000_000).contains(&gap["end_number"].as_u64().unwrap()), "{gap}");
     start_node(&mut old, &variables);
     until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
@@ -128,7 +134,8 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     let mut old = start("s3://backups/leased", &honest);
     until("the lease is bounded", || old.log(1).contains("\"record\":2"));
     pay(&old, &placed(&old, "CPN", 500));
-    assert_eq!(restore(&mut old, "s3://backups/leased", &ignoring)["gaps"][0]["basis"], "sealed");
+    stop_after_a_backup(&mut old);
+    assert_eq!(restore("s3://backups/leased", &ignoring)["gaps"][0]["basis"], "sealed");
     start_node(&mut old, &honest);
     until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
 }
@@ -150,7 +157,7 @@ fn target_that_never_responds_holds_orders_up_only_briefly() {
     cluster.kill(1);
     let mut clean = Command::new("env");
     clean
-        .args(["-i", "STAMPEDE_BACKUP_TARGET=s3://backups/silent"])
+        .args(["-i", "STAMPEDE_BACKUP__TARGET=s3://backups/silent"])
         .args(variables.map(|(name, value)| format!("{name}={value}")));
     cluster.start_within(1, clean);
     pay(&cluster, &placed(&cluster, "CPN", 1));
