@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{backups, diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::operations::backup::leases::HISTORY_PENDING;
 use crate::operations::exit::{Code, Failure, counted};
 use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
 use crate::transport::peers::Cause;
@@ -157,6 +158,9 @@ fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -
         }
         status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
             ("is catching up", "wait for it with `stampede health --wait`".to_owned())
+        }
+        status if status.problems.iter().any(|problem| problem.cause == HISTORY_PENDING) => {
+            ("is comparing its history with the backup target", "wait for it with `stampede health --wait`".to_owned())
         }
         _ => return None,
     };

@@ -106,7 +106,10 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
 pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecycle: &Lifecycle) -> Vec<Check> {
     // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
     let is_in_repair = report.current.is_some();
-    let ledger_problem = ledger_problem(status, report);
+    // A rolling restart must wait for it, because it would commit nothing as the leader.
+    let is_comparing = status.hears_leader && lifecycle.leases.is_held();
+    let comparing = is_comparing.then(|| "this node is comparing its history with the backup target".to_owned());
+    let ledger_problem = ledger_problem(status, report).or(comparing);
     let lag = status.apply_lag();
     let others = lifecycle.series_of_other_keys();
     let missing_keys = lifecycle.missing_serial_keys.lock();

@@ -106,7 +106,7 @@ pub(super) fn complete_status(
     move |status| {
         let mut findings = findings.lock().clone();
         findings.problems.extend(backup_problems.first().map(|failure| backups::problem(status.node_id, failure)));
-        findings.problems.extend(leases.problems());
+        findings.problems.extend(leases.problems(status.hears_leader));
         let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
         GetStatusResponse { problems: findings.problems, admin_addresses: addresses.clone(), round_trip_us, ..status }

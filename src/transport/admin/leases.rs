@@ -1,5 +1,6 @@
 //! `stampede.admin.v1.LeaseService`, and the part that serial leases have in opening a series.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -25,6 +26,11 @@ use crate::transport::wire::deadline;
 pub(crate) struct LeaseHints {
     /// This node's settings ask for leases.
     pub(crate) is_enabled: AtomicBool,
+    /// This node has started, and still waits for its first comparison with the target.
+    pub(crate) is_held: AtomicBool,
+    /// If the target has another cluster's backups, and its series are not known: the check values
+    /// of its serial keys, in hexadecimal.
+    pub(crate) foreign_keys: Mutex<BTreeSet<String>>,
     /// If the target has another cluster's leases: its series, each with its ceiling.
     pub(crate) foreign_series: Mutex<Vec<(SeriesTerms, u64)>>,
 }
@@ -36,8 +42,25 @@ impl Admin {
 
     /// Refuses to open a series whose codes the cluster in the backup target may have issued, as
     /// after an `init` on empty disks in place of a restore.
-    pub(super) fn check_not_leased_by_another(&self, command: &Command) -> Result<(), Failure> {
+    pub(super) async fn check_not_issued_by_another(&self, command: &Command, deadline: Instant) -> Result<(), Failure> {
         let Command::OpenSeries(terms) = command else { return Ok(()) };
+        while self.leases.is_held.load(Ordering::Acquire) {
+            if Instant::now() + LEASE_TICK >= deadline {
+                return Err(Failure::new(Reason::NotInTime, "this node is still comparing its history with the backup target"));
+            }
+            tokio::time::sleep(LEASE_TICK / 5).await;
+        }
+        let has_foreign_key = self.leases.foreign_keys.lock().contains(&hex::encode(terms.key_check()));
+        if has_foreign_key && terms.floor().is_none() {
+            // A restored ledger has its own rule for floors.
+            let is_restored = |view: &RocksView| Ok(view.totals()?.is_restored());
+            if !self.handler.read(Consistency::Stale, deadline.saturating_duration_since(Instant::now()), is_restored).await?.1
+            {
+                let message = "backup.target holds another cluster with this serial key, which may have issued this series: \
+                               restore that cluster instead, or give a floor above every number that it issued";
+                return Err(Failure::new(Reason::FloorRequired, message).about("series", terms.code().to_string()));
+            }
+        }
         let first = terms.floor().unwrap_or(terms.first_number().get());
         let overlaps = |(other, ceiling): &&(SeriesTerms, u64)| {
             // Ceilings and ends are exclusive.

@@ -75,7 +75,7 @@ impl Admin {
             (None, keys) => {
                 let key_check =
                     self.key_of_new_series(&keys, deadline).await.map_err(|it| it.about("series", code.to_string()))?;
-                self.check_not_leased_by_another(&command(key_check)?)?;
+                self.check_not_issued_by_another(&command(key_check)?, deadline).await?;
                 key_check
             }
         };

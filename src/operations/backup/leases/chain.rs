@@ -152,7 +152,9 @@ impl Chain {
             return Err(Doubt::Unbounded { target, holder: record.holder.clone() });
         }
         // Each change of the ledger's leases follows a record that names the revision before it.
-        let is_outdated = record.holder == self.search.cluster_id && known.revision > record.revision.saturating_add(1);
+        // That change keeps the ledger in this log, unless an operator has abandoned it.
+        let newest_revision = record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
+        let is_outdated = record.holder == self.search.cluster_id && known.revision > newest_revision;
         if is_outdated || record.number < self.known_number(&link.log) {
             return Err(Doubt::Lost { target });
         }

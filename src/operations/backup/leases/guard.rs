@@ -6,16 +6,19 @@
 //! ledger, and has only committed entries. So a linearizable read sees all that the target showed,
 //! unless the cluster has lost it.
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use super::log::Log;
+use super::log::{Log, in_time};
 use super::task::Task;
 use crate::limits::{HISTORY_FIRST_RESPONSE_WAIT, HISTORY_READ_TIMEOUT, LEASE_RETRY_DELAY, LEASE_TICK};
+use crate::operations::backup::catalog;
 use crate::operations::backup::history::Known;
 use crate::operations::backup::location::Location;
+use crate::operations::backup::target::BACKUPS;
 use crate::operations::exit::{Code, Failure};
 
 #[derive(Default)]
@@ -75,6 +78,9 @@ impl Task {
             })?,
         };
         let known = guard.known.insert(known);
+        if known.cluster_id.is_empty() {
+            self.note_foreign_keys(&log).await?;
+        }
         if !self.node.hears_leader() {
             guard.undecided_since = None;
             return Ok(());
@@ -86,6 +92,19 @@ impl Task {
             Err(_) if guard.undecided_since.get_or_insert_with(Instant::now).elapsed() < HISTORY_FIRST_RESPONSE_WAIT => {}
             Err(failure) => return Err(failure),
         }
+        Ok(())
+    }
+
+    /// Notes the serial keys in another cluster's backups, unless its lease lists all its series.
+    async fn note_foreign_keys(&self, log: &Log) -> Result<(), Failure> {
+        let mut keys = BTreeSet::new();
+        if !log.newest.as_ref().is_some_and(|record| record.is_bounded && record.knows_all_series) {
+            let backups = in_time(&log.address.location, catalog::read_manifests(&log.target, BACKUPS)).await?;
+            for backup in backups.into_iter().filter_map(|(_, backup)| backup.ok()) {
+                keys.extend(backup.manifest.key_checks());
+            }
+        }
+        *self.stats.hints.foreign_keys.lock() = keys;
         Ok(())
     }
 
@@ -109,7 +128,7 @@ impl Task {
         if let (None, Err(Failure { message, next, .. })) = (before, checked) {
             tracing::warn!(event = "history_unchecked", reason = message, next, "the history is not compared with the target");
         }
-        if ends_hold && self.stats.is_held.swap(false, Ordering::AcqRel) {
+        if ends_hold && self.stats.hints.is_held.swap(false, Ordering::AcqRel) {
             self.node.hold_proposals(false);
         }
     }

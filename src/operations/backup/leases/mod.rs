@@ -22,6 +22,6 @@ mod task;
 
 pub(crate) use chain::{Chain, Doubt, Search};
 pub(crate) use record::{RestoreMark, terms_of};
-pub(crate) use stats::{LEASE_FAILING, LeaseStats};
+pub(crate) use stats::{HISTORY_PENDING, LEASE_FAILING, LeaseStats};
 pub(crate) use takeover::{Successor, SuccessorSeries, Takeover};
 pub(crate) use task::{Settings, Task};

@@ -15,14 +15,15 @@ use crate::transport::admin::leases::LeaseHints;
 /// The cause of a problem that will stop orders, or has left the cluster without a lease.
 pub(crate) const LEASE_FAILING: &str = "lease";
 
+/// The cause of the problem of a node that could not serve as the leader yet.
+pub(crate) const HISTORY_PENDING: &str = "history_pending";
+
 #[derive(Debug, Default)]
 pub(crate) struct LeaseStats {
     pub(crate) hints: Arc<LeaseHints>,
     pub(crate) failures: Counter,
     /// Stamps per second.
     pub(crate) rates: Mutex<BTreeMap<SeriesCode, f64>>,
-    /// This node has started, and still waits for its first comparison with the target.
-    pub(super) is_held: AtomicBool,
     /// On the leader: the leases cannot start at the cluster's feature level.
     pub(super) awaits_upgrade: AtomicBool,
     /// On the leader: why the last attempt to keep the lease failed.
@@ -33,7 +34,7 @@ pub(crate) struct LeaseStats {
 
 impl LeaseStats {
     pub(crate) fn is_held(&self) -> bool {
-        self.is_held.load(Ordering::Acquire)
+        self.hints.is_held.load(Ordering::Acquire)
     }
 
     pub(crate) fn is_failing(&self) -> bool {
@@ -44,7 +45,7 @@ impl LeaseStats {
         self.check_failure.lock().is_some()
     }
 
-    pub(crate) fn problems(&self) -> Vec<Problem> {
+    pub(crate) fn problems(&self, hears_leader: bool) -> Vec<Problem> {
         let problem = |cause: &str, description: String, next: &str| Problem {
             cause: cause.to_owned(),
             peer_id: 0,
@@ -60,6 +61,10 @@ impl LeaseStats {
             let next = "upgrade every node, then run `stampede upgrade finalize`";
             problem("lease_level", "serial leases wait for feature level 2".to_owned(), next)
         });
-        [lease, check, upgrade].into_iter().flatten().collect()
+        let pending = (hears_leader && self.is_held()).then(|| {
+            let description = "a node is comparing its history with the backup target".to_owned();
+            problem(HISTORY_PENDING, description, "wait for it with `stampede health --wait`")
+        });
+        [lease, check, upgrade, pending].into_iter().flatten().collect()
     }
 }

@@ -47,7 +47,7 @@ impl Task {
 
     /// Makes the status and the schedule wait for the guard. Call it before either starts.
     pub(crate) fn prepare(&self) {
-        self.stats.is_held.store(self.settings.location.is_some(), Ordering::Release);
+        self.stats.hints.is_held.store(self.settings.location.is_some(), Ordering::Release);
         self.stats.hints.is_enabled.store(self.lease_location().is_some(), Ordering::Relaxed);
     }
 

@@ -182,3 +182,20 @@ fn lost_or_damaged_newest_record_proves_no_ceiling() {
         assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
     }
 }
+
+#[test]
+fn init_on_empty_disks_opens_no_series_without_a_floor() {
+    let volume = Volume::new();
+    let mut cluster = formed(1, &volume, &ARCHIVE);
+    until("a backup is taken", || cluster.log(1).contains("backup_created"));
+    kill_all(&mut cluster);
+    cluster.wipe_disk(1);
+    start_all(&mut cluster, &[]);
+    assert_refused(&cluster.stampede(&["init", "--name", "test"]), 0, &[]);
+    assert_refused(
+        &cluster.stampede(&["series", "open", "CPN", "--capacity", "100"]),
+        1,
+        &["FLOOR_REQUIRED", "another cluster"],
+    );
+    cluster.json(None, &["series", "open", "CPN", "--capacity", "100", "--floor", "50"]);
+}
