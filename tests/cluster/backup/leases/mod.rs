@@ -38,14 +38,16 @@ impl Volume {
 
     fn unmount(&self) {
         fs::rename(self.0.path("mounted"), self.0.path("away")).unwrap();
+        // A write that is in flight would make the folders again, unless a file is in their place.
+        until("the volume is gone", || {
+            let _ = fs::remove_dir_all(self.0.path("mounted"));
+            fs::write(self.0.path("mounted"), "").is_ok()
+        });
     }
 
     fn mount(&self) {
-        // A write that was in flight may have made the folder again, which a mount would hide.
-        until("the volume is back", || {
-            let _ = fs::remove_dir_all(self.0.path("mounted"));
-            fs::rename(self.0.path("away"), self.0.path("mounted")).is_ok()
-        });
+        fs::remove_file(self.0.path("mounted")).unwrap();
+        fs::rename(self.0.path("away"), self.0.path("mounted")).unwrap();
     }
 
     fn records(&self) -> Vec<PathBuf> {
@@ -102,7 +104,8 @@ fn placed(cluster: &Cluster, series: &str, quantity: u64) -> String {
 }
 
 fn pay(cluster: &Cluster, order: &str) {
-    assert_eq!(cluster.json(None, &["order", "pay", order, "--gateway", "manual"])["outcome"], "applied");
+    let paid = cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--timeout", "1m"]);
+    assert_eq!(paid["outcome"], "applied");
 }
 
 /// Waits until `status` prints all of `phrases`, and returns its output.
