@@ -20,13 +20,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
 use super::RunProblems;
 use super::phases::Collectors;
 use crate::cluster::collect::{LogTail, audit};
-use crate::cluster::{Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through};
+use crate::cluster::{AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through};
 use crate::history::restore::RecoveryFacts;
 use crate::history::{CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder};
 use crate::limits;
@@ -275,11 +276,24 @@ async fn form_restored(nodes: &[Node], restored: &Node) -> anyhow::Result<()> {
     restored.init_restored().await
 }
 
+/// Repeats a read that fails, as one does while a busy cluster elects a leader.
+async fn read_patiently<T, F>(node: &Node, read: impl Fn(AdminApi) -> F) -> anyhow::Result<T>
+where
+    F: Future<Output = Result<Response<T>, Status>>,
+{
+    let deadline = Instant::now() + limits::FORM_DEADLINE;
+    loop {
+        let answer = async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, read(node.admin_api())).await??.into_inner()) }.await;
+        if answer.is_ok() || Instant::now() >= deadline {
+            return answer.with_context(|| format!("reading from node {}", node.id()));
+        }
+        sleep(limits::STATUS_INTERVAL).await;
+    }
+}
+
 /// The read is linearizable.
 async fn list_series(node: &Node) -> anyhow::Result<ListSeriesResponse> {
-    let read =
-        async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, node.admin_api().list_series(ListSeriesRequest {})).await??) };
-    Ok(read.await.with_context(|| format!("reading from node {}", node.id()))?.into_inner())
+    read_patiently(node, |mut admin| async move { admin.list_series(ListSeriesRequest {}).await }).await
 }
 
 /// Makes a linearizable read. The node has then applied the returned index, which is at least that

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
+use super::read_patiently;
 use crate::client::issuance_client;
 use crate::cluster::Node;
 use crate::history::order_text;
@@ -23,10 +24,11 @@ use crate::scenario::{Complication, Scenario, Series};
 
 /// Some of the orders that await their payment.
 pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
-    let states = vec![OrderState::AwaitingPayment.into()];
-    let request = ListOrdersRequest { page_size: limits::SPARE_OPEN_ORDERS_MAX, states, ..ListOrdersRequest::default() };
-    let listed = async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, node.admin_api().list_orders(request)).await??) };
-    Ok(listed.await.context("listing the open orders")?.into_inner().orders)
+    let listed = read_patiently(node, |mut admin| async move {
+        let (page_size, states) = (limits::SPARE_OPEN_ORDERS_MAX, vec![OrderState::AwaitingPayment.into()]);
+        admin.list_orders(ListOrdersRequest { page_size, states, ..ListOrdersRequest::default() }).await
+    });
+    Ok(listed.await.context("listing the open orders")?.orders)
 }
 
 pub(super) struct Seller<'a> {
