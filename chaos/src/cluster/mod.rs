@@ -150,13 +150,12 @@ impl Cluster {
             let local = LocalProcess { binaries, files, resources: own, journal: journal.clone(), has_previous_program };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
+        let commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir);
         Ok(Self {
             nodes,
             network,
             links: None,
-            member_commands: Some(
-                MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir),
-            ),
+            member_commands: Some(commands),
             certificates,
             serial_key,
             gateways: GatewaySecrets::default(),

@@ -73,12 +73,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
             write_faults(text, scenario, round, "+")?;
         }
     }
-    if let Some(Disaster { kind, at, lag, complication, .. }) = &scenario.disaster {
-        writeln!(text, "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on", kind.name())?;
-        if let Some(complication) = complication {
-            writeln!(text, "           {} runs on spare ports, and is sent orders too", complication.cluster())?;
-        }
-    }
+    scenario.disaster.iter().try_for_each(|disaster| write_disaster(text, disaster))?;
     let faults_required = scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
     let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
@@ -99,6 +94,12 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
         write!(text, ", {} IDR at risk for {}", money.above_idr, money.lasts)?;
     }
     writeln!(text)
+}
+
+fn write_disaster(text: &mut String, Disaster { kind, at, lag, complication, .. }: &Disaster) -> std::fmt::Result {
+    writeln!(text, "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on", kind.name())?;
+    let Some(complication) = complication else { return Ok(()) };
+    writeln!(text, "           {} runs on spare ports, and is sent orders too", complication.cluster())
 }
 
 /// Overlapping faults are counted together, as `guards.quorum_margin` does. `at` labels the origin
