@@ -1,7 +1,7 @@
 //! File of recovery receipts, as a database client or a spreadsheet exports it.
 //!
-//! Without a header, a line is a receipt and optionally its account. With one, the columns may be in
-//! any order, among others. Only a node can tell whether a receipt is genuine.
+//! Without a header, a line is a receipt and optionally its account. With one, the columns may be
+//! in any order, among others. Only a node can tell whether a receipt is genuine.
 
 use crate::input;
 

@@ -12,14 +12,14 @@ use serde_json::json;
 use super::{Client, has_reason};
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::ledger::payment;
 use crate::cli::output::{self, Format, Record, counted, note, rupiah};
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::{
     FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest,
 };
-use crate::proto::v1::{Payment, ReversalKind};
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
+use crate::proto::v1::{GetPaymentRequest, Payment, ReversalKind};
 use crate::reconciliation::payouts::{self, Payout};
 
 #[derive(Debug, Args)]
@@ -192,7 +192,11 @@ async fn account_for(global: &Global, transfer: &Transfer<'_>, is_dry_run: bool)
 async fn record(global: &Global, transfer: &Transfer<'_>, is_dry_run: bool) -> Result<Verdict, Failure> {
     let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = transfer.payout.request.clone();
     if is_dry_run || transfer.is_at_gateway {
-        let verdict = predict(transfer, &payment::fetch(global, (gateway.clone(), payment_id.clone())).await?);
+        let message =
+            GetPaymentRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), ..GetPaymentRequest::default() };
+        let call = Call::read("reading the payment");
+        let found = global.servers().send(&call, IssuanceServiceClient::get_payment, &message).await?;
+        let verdict = predict(transfer, &found.payment.unwrap_or_default());
         if is_dry_run || matches!(verdict, Verdict::AlreadyRecorded) {
             return Ok(verdict);
         }

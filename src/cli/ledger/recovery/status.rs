@@ -121,8 +121,10 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
     } else {
         "The serial key may open new series."
     };
+    let backup = "Take a first backup of the new cluster. If backups are encrypted, add --recipient for each key.";
     let receipts = format!(
-        "Have every portal send its recovery receipts {since}. Put back so far: {} and {}.",
+        "Have every portal send its recovery receipts {since}. Redeem discarded.receipts.csv too, if the restore wrote any. \
+         Put back so far: {} and {}.",
         counted(recovery.sales_restored, "sale"),
         counted(recovery.stampings_restored, "stamping")
     );
@@ -136,7 +138,8 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
         format!("Record the payments in each gateway's statement. Repeat manual payments and corrections {since}.");
     let reconcile = ["reconcile STATEMENT --gateway midtrans --apply", "reconcile STATEMENT --gateway xendit --apply"];
     let finish = format!(
-        "Record the refunds that were paid out {since}, or promise that there were none. Held until then: {}, {}.",
+        "Record the refunds that were paid out {since}, including any in the restore's discarded.payouts.csv, or promise \
+         that there were none. Held until then: {}, {}.",
         counted(recovery.refunds_held, "refund"),
         rupiah(recovery.refunds_held_idr)
     );
@@ -150,7 +153,7 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
             &["serial-key status", "serial-key rotate CHECK_VALUE"],
         ),
         series_step(series, recovery.unconfirmed_stamps, state.needs_floor),
-        Step::new("backup", manual, "Take a first backup of the new cluster.", &["backup create NEW_TARGET"]),
+        Step::new("backup", manual, backup, &["backup create NEW_TARGET"]),
         Step::new("receipts", manual, receipts, &["recover receipts RECEIPTS_FILE"]),
         Step::new("resume", todo_if(state.traffic_held, Done), resume, &["recover resume"]),
         Step::new("orders", todo_if(recovery.payments_waiting > 0, manual), orders, &["refund list --held"]),
