@@ -30,12 +30,12 @@ where
         self.leadership().my_term().filter(|_| !self.inner.gate.is_closed())
     }
 
-    /// Proposes `change` if this node leads. It is never forwarded: a new leader keeps its own lease.
+    /// Proposes `change` if this node leads. It is never forwarded.
     pub(crate) async fn set_leases(&self, change: LeaseChange, within: Duration) -> Result<Submitted, SubmitError> {
         self.submit_from(Origin::Peer, vec![RecoveryCommand::SetLeases(change).into()], within).await
     }
 
-    /// Returns the commands that this leader saw refused with `LEASE_EXHAUSTED` since the last call.
+    /// Returns the commands that this leader saw refused for lack of a lease since the last call.
     pub(crate) fn take_beyond_lease(&self) -> Vec<Command> {
         std::mem::take(&mut self.inner.proposer.target().beyond_lease.lock())
     }
