@@ -414,7 +414,7 @@ groups:
           description: 'The series has {{ $value }} free stamps, but takes no order until its lease is renewed.'
           runbook_url: runbooks/StampedeLeaseExhausted.md
       - alert: StampedeBackupOld
-        # Only leaders update the timestamp, so the maximum counts. It is 0 until the first backup.
+        # Only the leader reports the timestamp, so the maximum counts. It is 0 while a restore would fail.
         expr: time() - max by (cluster) (stampede_backup_timestamp_seconds) > 2 * max by (cluster) (stampede_backup_interval_seconds > 0)
         for: 30m
         labels:
@@ -432,6 +432,16 @@ groups:
           summary: 'The audit archive of cluster {{ $labels.cluster }} is behind'
           description: 'The writes of the last {{ $value | humanizeDuration }} may exist only in the cluster.'
           runbook_url: runbooks/StampedeAuditArchiveBehind.md
+      - alert: StampedeBackupTargetProblem
+        # The leader repairs most damage sooner. A change of leader moves the problem to another node.
+        expr: max by (cluster) (stampede_backup_target_problem) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The backup target of cluster {{ $labels.cluster }} has a problem'
+          description: 'A restore may fail, or lose recent writes. `stampede health` names the problem.'
+          runbook_url: runbooks/StampedeBackupTargetProblem.md
       - alert: StampedeDescriptorsLow
         expr: process_open_fds{job="stampede"} / process_max_fds{job="stampede"} > 0.8
         for: 10m

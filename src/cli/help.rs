@@ -30,7 +30,16 @@ const UNUSED_OPTIONS: [(&[&str], &[&str]); 9] = [
     (&["server"], &["recover status", "recover resume"]),
     (
         CONNECTION,
-        &["backup list", "backup verify", "backup prune", "backup restore", "context use", "context list", "context delete"],
+        &[
+            "backup list",
+            "backup verify",
+            "backup prune",
+            "backup restore",
+            "backup keygen",
+            "context use",
+            "context list",
+            "context delete",
+        ],
     ),
     (&["context", "timeout"], &["context"]),
     (&["output"], &["node", "demo", "config", "generate", "events"]),

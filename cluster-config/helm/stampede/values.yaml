@@ -109,6 +109,10 @@ backup:
   # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
   # is false) and reports the age of the backups. S3 only.
   continuous: false
+  # Public keys, from `stampede backup keygen`, to which backups and the archive are encrypted.
+  recipients: []
+  # A Secret with a private key under `identity`. Only the backup and restore jobs mount it.
+  identitySecret: ""
   schedule: "17 */6 * * *"
   timeZone: Etc/UTC
   keepLast: 4
@@ -120,7 +124,7 @@ backup:
 
 restore:
   # A backup target. With it, `helm install` restores the first node's volume and starts no node.
-  # It is read with backup.claim or backup.envSecret.
+  # It is read with backup.claim or backup.envSecret, and with backup.identitySecret.
   target: ""
   # Further arguments of `stampede backup restore`, such as [--hold] or [--rehearsal].
   args: []

@@ -83,3 +83,19 @@ tests:
               description: 'The writes of the last 55m 0s may exist only in the cluster.'
               runbook_url: 'runbooks/StampedeAuditArchiveBehind.md'
               summary: 'The audit archive of cluster c is behind'
+  - name: 'A short repair is silent, and a lasting problem fires across a change of leader'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_backup_target_problem{cluster="c",job="stampede",instance="1"}', values: '1x4 0x4 1x5 0x24'}
+      - {series: 'stampede_backup_target_problem{cluster="c",job="stampede",instance="2"}', values: '0x15 1x14 0x9'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: StampedeBackupTargetProblem, exp_alerts: []}
+      - eval_time: 21m
+        alertname: StampedeBackupTargetProblem
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'A restore may fail, or lose recent writes. `stampede health` names the problem.'
+              runbook_url: 'runbooks/StampedeBackupTargetProblem.md'
+              summary: 'The backup target of cluster c has a problem'
+      - {eval_time: 32m, alertname: StampedeBackupTargetProblem, exp_alerts: []}

@@ -52,7 +52,7 @@ fn second_backup_sends_only_new_files_and_no_key() {
     let (cluster, target) = (one_node(), Folder::new());
     place_orders(cluster.client_address(1), 200);
     let output = target.run(&cluster, "create", &["-o", "json"]);
-    assert_refused(&output, 0, &["sending: "]);
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "", "a small backup shows no progress");
     let first: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(first["sent_bytes"], first["size_bytes"]);
     let (_, table) = target.newest_table(id_of(&first));
@@ -132,6 +132,25 @@ fn another_clusters_target_and_backup_are_refused_by_name() {
     assert_refused(&target.run(&ours, "verify", &[]), 12, &named);
     assert_refused(&target.run(&ours, "prune", &["--keep-last", "1"]), 12, &named);
     target.json(&ours, "verify", &[id_of(&own), "--cluster-id", clusters[0]]);
+}
+
+#[test]
+fn litter_of_file_managers_is_ignored() {
+    let (cluster, target) = (one_node(), Folder::new());
+    let id = id_of(&target.json(&cluster, "create", &[])).to_owned();
+    let copies = ["._ID.json", "ID (1).json", "ID copy.json", "@eaDir/ID.json"]
+        .map(|name| format!("backups/{}", name.replace("ID", &id)));
+    let litter = [&copies[..], &["pruning/.DS_Store".to_owned(), format!("pending/._{id}.json")]].concat();
+    for path in litter.iter().map(|key| target.path(key)) {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, "litter").unwrap();
+    }
+    assert_eq!(target.ids(&cluster), [id]);
+    let output = target.run(&cluster, "create", &[]);
+    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    target.json(&cluster, "verify", &[]);
+    target.json(&cluster, "prune", &["--keep-last", "1"]);
+    assert!(litter.iter().all(|key| target.path(key).exists()));
 }
 
 #[test]

@@ -3,7 +3,10 @@
 mod after_restore;
 mod create;
 mod damage;
+mod encryption;
 mod fork;
+mod health;
+mod history;
 mod key_rotation;
 mod leases;
 mod prune;
@@ -13,6 +16,7 @@ mod restored;
 mod restoring;
 mod s3;
 mod schedule;
+mod verified;
 
 use std::collections::BTreeMap;
 use std::fs;

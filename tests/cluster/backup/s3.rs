@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::{Value, json};
@@ -164,9 +164,22 @@ fn create_list_verify_and_prune_in_s3() {
 }
 
 #[test]
+fn list_gives_up_on_a_silent_server_after_the_timeout() {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+    command.env_clear().env("AWS_ENDPOINT_URL", format!("http://{}", silent.local_addr().unwrap()));
+    command.envs([("AWS_ALLOW_HTTP", "true"), ("AWS_ACCESS_KEY_ID", "test"), ("AWS_SECRET_ACCESS_KEY", SECRET)]);
+    let output = command.args(["backup", "list", TARGET, "--timeout", "300ms"]).output().unwrap();
+    assert_refused(&output, 8, &[TARGET, "did not respond within 300ms"]);
+}
+
+#[test]
 fn node_backs_up_and_archives_to_s3() {
     let Some(s3) = Server::start() else { return };
-    let mut cluster = Cluster::with_settings(1, &[&format!("backup.target={TARGET}"), "backup.archive_interval=100ms"]);
+    let mut cluster = Cluster::with_settings(
+        1,
+        &[&format!("backup.target={TARGET}"), "backup.archive_interval=100ms", "backup.check_interval=200ms"],
+    );
     let mut clean = Command::new("env");
     clean.arg("-i").args(s3.variables(SECRET).map(|(name, value)| format!("{name}={value}")));
     cluster.start_within(1, clean);
@@ -177,5 +190,12 @@ fn node_backs_up_and_archives_to_s3() {
     let applied = cluster.statuses()[0]["applied"].as_u64().unwrap();
     until("the sale is archived", || s3.json(&cluster, &["list", TARGET])[0]["archived_through"].as_u64() >= Some(applied));
     assert_eq!(s3.json(&cluster, &["verify", TARGET])["orders"], 1);
+    for expired in ["files", "audit"] {
+        assert!(s3.at_filer("DELETE", &format!("backups/of/test/{expired}?recursive=true")));
+        until("the target is repaired", || {
+            serde_json::from_slice::<Value>(&s3.run(&cluster, SECRET, &["verify", TARGET]).stdout)
+                .is_ok_and(|it| it["orders"] == 1)
+        });
+    }
     assert!(!cluster.log(1).contains(SECRET));
 }

@@ -7,12 +7,16 @@ use serde_json::json;
 use super::{Folder, assert_refused, flip_a_bit, id_of, sell, truncate};
 use crate::harness::{Cluster, until};
 
-const BACKUP_AT: &str = "stampede_backup_timestamp_seconds";
-const ARCHIVED_AT: &str = "stampede_backup_archive_timestamp_seconds";
+pub(super) const BACKUP_AT: &str = "stampede_backup_timestamp_seconds";
+pub(super) const ARCHIVED_AT: &str = "stampede_backup_archive_timestamp_seconds";
 
 fn scheduled(nodes: usize, target: &str, interval: &str) -> Cluster {
-    let settings = [format!("backup.target={target}"), format!("backup.interval={interval}")];
-    let mut cluster = Cluster::with_settings(nodes, &[&settings[0], &settings[1], "backup.archive_interval=100ms"]);
+    scheduled_with(nodes, target, &[&format!("backup.interval={interval}")])
+}
+
+pub(super) fn scheduled_with(nodes: usize, target: &str, settings: &[&str]) -> Cluster {
+    let target = format!("backup.target={target}");
+    let mut cluster = Cluster::with_settings(nodes, &[&[&target, "backup.archive_interval=100ms"], settings].concat());
     cluster.nodes().into_iter().for_each(|node| cluster.start(node));
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
     cluster.form();
@@ -20,7 +24,7 @@ fn scheduled(nodes: usize, target: &str, interval: &str) -> Cluster {
 }
 
 /// Sells an order, and waits until the metric says that it is archived.
-fn sell_and_archive(cluster: &Cluster) {
+pub(super) fn sell_and_archive(cluster: &Cluster) {
     sell(cluster);
     let sold_at = std::time::Duration::from_millis(stampede::clock::unix_ms() + 1).as_secs_f64();
     until("the sale is archived", || {

@@ -19,7 +19,12 @@ monitoring:
   serviceMonitor: {enabled: true, labels: {release: prometheus}}
   rules: {enabled: true, labels: {release: prometheus}, runbooksUrl: "https://wiki.example/stampede/"}
   dashboards: {enabled: true}
-backup: {target: "s3://backups/rush", envSecret: s3, continuous: true}
+backup:
+  target: s3://backups/rush
+  envSecret: s3
+  continuous: true
+  recipients: [age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa]
+  identitySecret: backup-identity
 drill:
   enabled: true
   image: stampede-drill:test

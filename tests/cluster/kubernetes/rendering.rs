@@ -62,6 +62,8 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("gateways.secret=", "webhook port would stay closed: name the Secret"),
         ("gateways.midtransKey=,gateways.xenditKey=", "no gateway uses it: set gateways.midtransKey"),
         ("backup.envSecret=", "no credentials: set backup.envSecret"),
+        ("backup.identitySecret=", "cannot verify them: set backup.identitySecret"),
+        ("backup.recipients={AGE-SECRET-KEY-1}", "has a private key"),
         ("backup.target=/tmp/backups", "use s3://bucket/prefix, or /backups/FOLDER"),
         ("backup.target=/backups/rush", "no volume holds it: set backup.claim"),
         ("backup.target=/backups/rush,backup.claim=backups", "every node reaches: set backup.target to s3://"),

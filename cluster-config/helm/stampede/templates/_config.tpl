@@ -36,6 +36,9 @@ gateways:
 backup:
   target: {{ .Values.backup.target | quote }}
   serial_leases: {{ dig "backup" "serial_leases" true .Values.config }}
+  {{- with .Values.backup.recipients }}
+  recipients: {{ toJson . }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

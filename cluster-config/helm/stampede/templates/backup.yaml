@@ -1,10 +1,12 @@
 {{- /* One step of the backup job. Takes (list $ STEP ARGUMENTS). */}}
 {{- define "stampede.backupStep" -}}
 {{- $root := first . }}
-{{- $backup := $root.Values.backup -}}
+{{- $backup := $root.Values.backup }}
+{{- $decrypts := and $backup.identitySecret (ne (index . 1) "create") }}
+{{- $identity := ternary (list "--identity" "/etc/stampede/identity/identity") (list) (not (empty $decrypts)) -}}
 - name: {{ index . 1 }}
   {{- include "stampede.container" (list $root $root.Values.image) | nindent 2 }}
-  args: {{ concat (list "backup" (index . 1) $backup.target) (last .) | toJson }}
+  args: {{ concat (list "backup" (index . 1) $backup.target) (last .) $identity | toJson }}
   env:
     {{- include "stampede.clientEnv" $root | nindent 4 }}
     {{- include "stampede.trustEnv" $root | nindent 4 }}
@@ -16,6 +18,9 @@
   volumeMounts:
     - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
     - {name: work, mountPath: /work}
+    {{- if $decrypts }}
+    - {name: identity, mountPath: /etc/stampede/identity, readOnly: true}
+    {{- end }}
     {{- if $backup.claim }}
     - {name: backups, mountPath: /backups}
     {{- end }}
@@ -44,7 +49,11 @@ spec:
         {{- include "stampede.jobPod" (list . "backup") | nindent 8 }}
           # The image has no shell, so each step is a container. They run in order.
           initContainers:
-            {{- include "stampede.backupStep" (list . "create" (list "--timeout" "1m")) | nindent 12 }}
+            {{- $create := list "--timeout" "1m" }}
+            {{- range $backup.recipients }}
+            {{- $create = concat $create (list "--recipient" .) }}
+            {{- end }}
+            {{- include "stampede.backupStep" (list . "create" $create) | nindent 12 }}
             {{- include "stampede.backupStep" (list . "verify" (list "--work-dir" "/work")) | nindent 12 }}
           containers:
             {{- $keep := list "--keep-last" (int $backup.keepLast | toString) "--keep-within" $backup.keepWithin }}
@@ -52,6 +61,9 @@ spec:
           volumes:
             {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "backup"))) | nindent 12 }}
             - {name: work, emptyDir: {}}
+            {{- with $backup.identitySecret }}
+            {{- include "stampede.secretVolume" (list "identity" .) | nindent 12 }}
+            {{- end }}
             {{- with $backup.claim }}
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
             {{- end }}

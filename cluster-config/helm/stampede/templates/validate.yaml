@@ -28,7 +28,7 @@
 {{- end }}
 {{- end }}
 
-{{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials" "serialKey" "backup.target" "backup.target and backup.continuous" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
+{{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
 {{- range $section, $keys := $values.config }}
 {{- range $key, $_ := $keys }}
 {{- with get $setBy $section | default (get $setBy (print $section "." $key)) }}
@@ -55,6 +55,11 @@
 {{- else if and (hasPrefix "/" $target) (not $values.backup.claim) }}
 {{- fail (printf "%s.target is a folder, but no volume holds it: set backup.claim to an existing PersistentVolumeClaim" $name) }}
 {{- end }}
+{{- end }}
+{{- if and $values.backup.target $values.backup.recipients (not $values.backup.identitySecret) }}
+{{- fail "backup.recipients encrypts the backups, but the job cannot verify them: set backup.identitySecret to a Secret with a private key" }}
+{{- else if contains "AGE-SECRET-KEY" (join "," $values.backup.recipients | upper) }}
+{{- fail "backup.recipients has a private key: list the public keys, age1..." }}
 {{- end }}
 {{- if and $values.backup.continuous (not (hasPrefix "s3://" $values.backup.target)) }}
 {{- fail "backup.continuous needs a target that every node reaches: set backup.target to s3://bucket/prefix" }}

@@ -1,0 +1,117 @@
+//! Two histories of one cluster, from a node that was started on an old copy of its disk.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::json;
+
+use super::schedule::{BACKUP_AT, scheduled_with, sell_and_archive};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use crate::harness::{Cluster, until};
+
+const NOT_CONTINUED: &str = "does not continue the one in";
+
+fn copy(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+}
+
+fn stop(cluster: &mut Cluster) {
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success());
+}
+
+fn start_archiving(cluster: &mut Cluster, target: &Folder) {
+    cluster.start_with(1, &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"]);
+    cluster.until_leader();
+}
+
+/// Returns a node on an old copy of its disk, and a target with a backup that both histories share
+/// and two archived sales that the node has lost.
+fn reverted() -> (Cluster, Folder) {
+    let (mut cluster, target) = (one_node(), Folder::new());
+    target.json(&cluster, "create", &[]);
+    stop(&mut cluster);
+    copy(&cluster.data_dir(1), &cluster.path("old"));
+    start_archiving(&mut cluster, &target);
+    (0..2).for_each(|_| sell_and_archive(&cluster));
+    stop(&mut cluster);
+    cluster.wipe_disk(1);
+    copy(&cluster.path("old"), &cluster.data_dir(1));
+    cluster.start(1);
+    cluster.until_leader();
+    (cluster, target)
+}
+
+#[test]
+fn reverted_node_adds_nothing_to_the_target() {
+    let (mut cluster, target) = reverted();
+    let before = target.contents();
+    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "it ends at log index"]);
+    sell(&cluster);
+    assert_refused(&target.run(&cluster, "create", &["--stale"]), 5, &[NOT_CONTINUED, "has another record"]);
+    (0..3).for_each(|_| sell(&cluster));
+    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
+
+    stop(&mut cluster);
+    start_archiving(&mut cluster, &target);
+    until("the node reports it", || cluster.log(1).contains(NOT_CONTINUED));
+    assert_eq!(cluster.metric_as(1, BACKUP_AT), Some(0.0));
+    assert!(target.contents() == before);
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);
+}
+
+#[test]
+fn target_with_two_histories_is_neither_verified_nor_pruned() {
+    let (cluster, target) = reverted();
+    // An earlier release added such backups: one within the archive's indexes, and one beyond them.
+    for sales in [1, 3] {
+        (0..sales).for_each(|_| sell(&cluster));
+        let other = Folder::new();
+        let created = other.json(&cluster, "create", &[]);
+        for (key, content) in other.contents() {
+            fs::write(target.path(&key), content).unwrap();
+        }
+        let (before, words) = (target.contents(), ["holds two histories", id_of(&created), "audit segment"]);
+        assert_refused(&target.run(&cluster, "verify", &[]), 12, &words);
+        assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 5, &words);
+        assert!(target.contents() == before);
+        target.json(&cluster, "verify", &["--no-archive"]);
+        fs::remove_file(target.manifest_path(id_of(&created))).unwrap();
+    }
+}
+
+#[test]
+fn stale_backup_behind_the_archive_is_of_the_same_history() {
+    let target = Folder::new();
+    let mut cluster = scheduled_with(3, target.arg(), &[]);
+    sell_and_archive(&cluster);
+    let leader = cluster.until_leader();
+    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    until("all nodes have the sale", || cluster.same_digest());
+    cluster.kill(follower);
+    sell_and_archive(&cluster);
+    cluster.nodes().into_iter().filter(|node| *node != follower).for_each(|node| cluster.kill(node));
+    cluster.start(follower);
+    cluster.until_started(follower);
+    target.json(&cluster, "create", &["--stale"]);
+    target.json(&cluster, "prune", &["--keep-last", "1"]);
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);
+}
+
+#[test]
+fn prune_keeps_leases_and_a_segment_whose_history_is_unknown() {
+    let (mut cluster, target) = (one_node(), Folder::new());
+    target.json(&cluster, "create", &[]);
+    stop(&mut cluster);
+    start_archiving(&mut cluster, &target);
+    (0..2).for_each(|_| sell_and_archive(&cluster));
+    let (segments, newest) = (target.names("audit"), target.json(&cluster, "create", &[]));
+    cluster.kill(1);
+    flip_a_bit(&target.path("audit").join(&segments[0]));
+    fs::create_dir_all(target.path("leases")).unwrap();
+    fs::write(target.path("leases/00000000000000000001.json"), "{}").unwrap();
+    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 0, &[&segments[0], "is damaged, so it is kept"]);
+    assert_eq!((json!(target.ids(&cluster)), target.names("leases").len()), (json!([newest["id"]]), 1));
+    assert_eq!(segments.iter().filter(|name| target.names("audit").contains(name)).collect::<Vec<_>>(), [&segments[0]]);
+}
