@@ -60,10 +60,15 @@ impl Known {
         Self::with_backups(target, cluster_id, &backups).await
     }
 
-    /// Reads the evidence of the cluster that owns the target, if one does.
+    /// Reads the evidence of the cluster that owns the target, even if the owner file was lost.
     pub(crate) async fn of_owner(target: &Target) -> Result<Self, Failure> {
-        let Some(owner) = catalog::read_owner(target).await? else { return Ok(Self::default()) };
-        Self::read(target, &owner.cluster_id).await
+        if let Some(owner) = catalog::read_owner(target).await? {
+            return Self::read(target, &owner.cluster_id).await;
+        }
+        match catalog::read_manifests(target, BACKUPS).await?.into_iter().find_map(|(_, backup)| backup.ok()) {
+            Some(backup) => Self::read(target, &backup.manifest.cluster_id).await,
+            None => Ok(Self::default()),
+        }
     }
 
     pub(super) async fn with_backups(target: &Target, cluster_id: &str, backups: &[Backup]) -> Result<Self, Failure> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use std::{fmt, iter};
 
 use bytes::Bytes;
-use futures_util::TryStreamExt as _;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -142,7 +142,15 @@ impl Target {
     /// Returns the objects of a folder, sorted by name. Hidden files and subfolders are left out,
     /// because file managers and file servers add them.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Object>, Failure> {
-        let (mut listed, mut objects) = (self.store.list(Some(&folder.into())), Vec::new());
+        let (path, mut objects) = (Path::from(folder), Vec::new());
+        let mut listed = match self.location {
+            // Only this call shows the pages of S3, but it descends into subfolders.
+            Location::S3 { .. } => self.store.list(Some(&path)),
+            Location::Folder(_) => {
+                let listed = self.in_time(self.store.list_with_delimiter(Some(&path))).await?;
+                stream::iter(listed.map_err(|error| self.failed("list", folder, &error))?.objects).map(Ok).boxed()
+            }
+        };
         while let Some(meta) = self.in_time(listed.try_next()).await?.map_err(|error| self.failed("list", folder, &error))? {
             if meta.location.parts().count() == 2 && meta.location.filename().is_some_and(|name| !name.starts_with('.')) {
                 objects.push(Object::from(meta));

@@ -85,10 +85,10 @@ fn damage_that_cannot_be_repaired_is_reported_until_it_is_gone() {
     until("the first backup is taken", || is_green(&cluster, 1));
     sell_and_archive(&cluster);
     // A file in the folder's place fails every write, for root too.
-    cluster.signal(1, "STOP");
+    cluster.signal(1, "-STOP");
     fs::remove_dir_all(target.path("audit")).unwrap();
     fs::write(target.path("audit"), "").unwrap();
-    cluster.signal(1, "CONT");
+    cluster.signal(1, "-CONT");
     until_reported(&cluster, 1, &["audit"]);
     fs::remove_file(target.path("audit")).unwrap();
     until_restorable(&cluster, target.arg(), &[], 1);

@@ -52,6 +52,9 @@ fn reverted_node_adds_nothing_to_the_target() {
     assert_refused(&target.run(&cluster, "create", &["--stale"]), 5, &[NOT_CONTINUED, "has another record"]);
     (0..3).for_each(|_| sell(&cluster));
     assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
+    fs::remove_file(target.path("cluster.json")).unwrap();
+    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
+    fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
 
     stop(&mut cluster);
     start_archiving(&mut cluster, &target);
