@@ -434,13 +434,13 @@ groups:
           runbook_url: runbooks/StampedeAuditArchiveBehind.md
       - alert: StampedeBackupTargetProblem
         # The leader repairs most damage sooner. A change of leader moves the problem to another node.
-        expr: max by (cluster) (stampede_backup_target_problem) == 1
+        expr: sum by (cluster) (stampede_backup_target_problem) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: 'The backup target of cluster {{ $labels.cluster }} has a problem'
-          description: 'A restore may fail, or lose recent writes. `stampede health` names the problem.'
+          description: 'A restore may fail. Nodes that report a problem, which `stampede health` names: {{ $value }}.'
           runbook_url: runbooks/StampedeBackupTargetProblem.md
       - alert: StampedeDescriptorsLow
         expr: process_open_fds{job="stampede"} / process_max_fds{job="stampede"} > 0.8

@@ -57,8 +57,8 @@ fn reverted_node_adds_nothing_to_the_target() {
     fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
 
     stop(&mut cluster);
-    start_archiving(&mut cluster, &target);
-    until("the node reports it", || cluster.log(1).contains(NOT_CONTINUED));
+    cluster.start_with(1, &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"]);
+    until("the node halts", || String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("has halted"));
     assert_eq!(cluster.metric_as(1, BACKUP_AT), Some(0.0));
     assert!(target.contents() == before);
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);

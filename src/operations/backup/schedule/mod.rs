@@ -2,7 +2,7 @@
 //!
 //! The target is the only state that nodes share. The leader archives, checks and repairs. The node
 //! that made the newest backup also makes the next, because the target has its table files. If two
-//! nodes work at once, the result is a spare backup or overlapping segments. A node removes nothing.
+//! nodes work at once, the result is a spare backup or overlapping segments. Nodes never delete.
 //!
 //! Only the leader reports timestamps, and only while its last check found the target whole.
 

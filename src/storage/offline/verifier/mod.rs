@@ -94,8 +94,8 @@ impl Verifier {
         Ok(Self { _scratch: Some(scratch), ..Self::new(store) })
     }
 
-    /// Like [`Self::temporary`], but continues after the state in `checkpoint`, which it takes over.
-    /// The caller must know that a replay leads to that state.
+    /// Like [`Self::temporary`], but continues after the state in `checkpoint`, which it takes
+    /// over. The caller must know that a replay leads to that state.
     pub(crate) fn starting_at(checkpoint: &Path, parent: &Path) -> Result<Self, VerifyError> {
         let scratch = ScratchDir::create(parent)?;
         let replay = DiskReplay::adopt(checkpoint, scratch.path())?;
