@@ -111,7 +111,7 @@ backup:
   continuous: false
   # Public keys, from `stampede backup keygen`, to which backups and the archive are encrypted.
   recipients: []
-  # A Secret with a private key under `identity`. Only the backup and restore jobs mount it.
+  # A Secret whose key `identity.txt` has a private key, for the job to verify and prune with.
   identitySecret: ""
   schedule: "17 */6 * * *"
   timeZone: Etc/UTC
@@ -124,7 +124,7 @@ backup:
 
 restore:
   # A backup target. With it, `helm install` restores the first node's volume and starts no node.
-  # It is read with backup.claim or backup.envSecret, and with backup.identitySecret.
+  # It is read with backup.claim or backup.envSecret.
   target: ""
   # Further arguments of `stampede backup restore`, such as [--hold] or [--rehearsal].
   args: []

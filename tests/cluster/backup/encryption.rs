@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use serde_json::{Value, json};
 
+use super::restored::{NewCluster, serial_status, sold};
 use super::schedule::{scheduled_with, sell_and_archive};
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
 use crate::harness::{Cluster, until};
@@ -104,6 +105,27 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
         String::from_utf8_lossy(&cluster.stampede(&["status"]).stderr).contains("is encrypted, but no recipient is given")
     });
     assert!(target.contents() == before);
+}
+
+#[test]
+fn encrypted_backup_and_archive_are_restored_with_an_identity() {
+    let (target, mut new) = (Folder::new(), NewCluster::of(1));
+    let (key, other) = (keygen(&new.cluster, "key", &[]), keygen(&new.cluster, "other", &[]));
+    let mut old = scheduled_with(1, target.arg(), &[&format!("backup.recipients={}", key.recipient)]);
+    sell_and_archive(&old);
+    let order = sold(&old, "CPN");
+    place(&old);
+    sell_and_archive(&old);
+    old.kill(1);
+    assert!(!shows_account(&target));
+
+    let restore = ["backup", "restore", target.arg()];
+    assert_refused(&new.run(&restore), 4, &["is encrypted", "--identity"]);
+    assert_refused(&new.run(&[&restore[..], &["--identity", &other.file]].concat()), 4, &["other keys"]);
+    target.json(&old, "verify", &["--identity", &key.file]);
+    new.json(&[&restore[..], &["--identity", &other.file, "--identity", &key.file]].concat());
+    new.start();
+    assert_eq!(serial_status(&new.init(), &order), "issued");
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Checks of the target: what the leader repairs, and what `health` and the metrics report.
 
 use std::fs;
-use std::os::unix::fs::symlink;
 
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
@@ -175,7 +174,8 @@ fn node_that_sees_another_folder_is_reported() {
     cluster.start_with(follower, &[&format!("backup.target={}", own.display())]);
     until_reported(&cluster, follower, &[&format!("backups on node {follower}"), "does not arrive in"]);
 
-    symlink(shared.arg(), &own).unwrap();
+    cluster.kill(follower);
+    cluster.start(follower);
     until("the cluster is healthy", || cluster.stampede(&["health"]).status.success());
 }
 

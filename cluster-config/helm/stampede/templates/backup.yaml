@@ -3,7 +3,7 @@
 {{- $root := first . }}
 {{- $backup := $root.Values.backup }}
 {{- $decrypts := and $backup.identitySecret (ne (index . 1) "create") }}
-{{- $identity := ternary (list "--identity" "/etc/stampede/identity/identity") (list) (not (empty $decrypts)) -}}
+{{- $identity := ternary (list "--identity" "/etc/stampede/identity/identity.txt") (list) (not (empty $decrypts)) -}}
 - name: {{ index . 1 }}
   {{- include "stampede.container" (list $root $root.Values.image) | nindent 2 }}
   args: {{ concat (list "backup" (index . 1) $backup.target) (last .) $identity | toJson }}
