@@ -87,7 +87,7 @@ impl Rehearsal<'_> {
         let (first, kept_through, restored_ns) = (self.first_node(), announced.kept_through, self.recorder().now_ns());
         form_restored(self.cluster.nodes(), first).await?;
         let (head, entries) =
-            audit::restore_entries(first, kept_through).await.context("reading the restore's audit records")?;
+            patiently(|| audit::restore_entries(first, kept_through)).await.context("reading the restore's audit records")?;
         let log = LogTail::after_restore(self.folder, kept_through, &entries).context("starting the new cluster's log.bin")?;
         *collectors = Collectors::following(log, self.scenario, self.cluster, self.recorder(), self.folder)?;
         self.cluster.nodes().iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
@@ -219,7 +219,7 @@ impl Rehearsal<'_> {
         collectors: &mut Collectors,
         audit_from: u64,
     ) -> anyhow::Result<LastExport> {
-        let audit_hashes = audit::hashes(node, audit_from).await.context("reading the audit records")?;
+        let audit_hashes = patiently(|| audit::hashes(node, audit_from)).await.context("reading the audit records")?;
         let at_ns = self.recorder().now_ns();
         let index = read_index(node).await?;
         let (log, events) = collectors.stop().await?;
@@ -276,19 +276,30 @@ async fn form_restored(nodes: &[Node], restored: &Node) -> anyhow::Result<()> {
     restored.init_restored().await
 }
 
-/// Repeats a read that fails, as one does while a busy cluster elects a leader.
+/// Repeats a read that fails, as one does while a busy cluster elects a leader or sends snapshots.
+async fn patiently<T, F>(read: impl Fn() -> F) -> anyhow::Result<T>
+where
+    F: Future<Output = anyhow::Result<T>>,
+{
+    let deadline = Instant::now() + limits::FORM_DEADLINE;
+    loop {
+        let answer = read().await;
+        if answer.is_ok() || Instant::now() >= deadline {
+            return answer;
+        }
+        sleep(limits::STATUS_INTERVAL).await;
+    }
+}
+
 async fn read_patiently<T, F>(node: &Node, read: impl Fn(AdminApi) -> F) -> anyhow::Result<T>
 where
     F: Future<Output = Result<Response<T>, Status>>,
 {
-    let deadline = Instant::now() + limits::FORM_DEADLINE;
-    loop {
-        let answer = async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, read(node.admin_api())).await??.into_inner()) }.await;
-        if answer.is_ok() || Instant::now() >= deadline {
-            return answer.with_context(|| format!("reading from node {}", node.id()));
-        }
-        sleep(limits::STATUS_INTERVAL).await;
-    }
+    let attempt = || {
+        let call = timeout(limits::ADMIN_DEADLINE, read(node.admin_api()));
+        async move { anyhow::Ok(call.await??.into_inner()) }
+    };
+    patiently(attempt).await.with_context(|| format!("reading from node {}", node.id()))
 }
 
 /// The read is linearizable.
