@@ -25,7 +25,7 @@ use crate::proto::admin::read_backup_request::Request;
 use crate::proto::admin::read_backup_response::Response;
 use crate::proto::admin::{OpenBackup, ReadBackupRequest, ReadBackupResponse};
 use crate::storage::codec::decode_meta;
-use crate::transport::admin::backup::{ask_for_hashes, hashes_in};
+use crate::transport::admin::backup::{ask_for_hashes, encrypts_backups, hashes_in};
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateArgs {
@@ -55,7 +55,7 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
     let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
     // Read before the call, so that a current node has all of it.
     let known = Known::of_owner(&target).await?;
-    let (requests, hashes, mut responses) = global
+    let (requests, metadata, mut responses) = global
         .admins()
         .call(&Call::read("starting the backup"), async |to| {
             let (requests, queue) = mpsc::unbounded_channel();
@@ -64,14 +64,18 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
             let mut request = to.request(UnboundedReceiverStream::new(queue));
             ask_for_hashes(request.metadata_mut(), known.points.iter().map(|point| point.log_index));
             let started = Client::new(to.channel()).read_backup(request).await?;
-            let hashes = hashes_in(started.metadata());
-            Ok(started.map(|responses| (requests, hashes, responses)))
+            let metadata = started.metadata().clone();
+            Ok(started.map(|responses| (requests, metadata, responses)))
         })
         .await?;
+    if args.recipient.is_empty() && encrypts_backups(&metadata) {
+        let next = "no backup was made; pass --recipient each key of the node's backup.recipients";
+        return Err(Failure::new(Code::RefusedForSafety, "this cluster encrypts its backups, but no recipient is given", next));
+    }
     // No timeout: the node first hashes its ledger. Keep-alives detect a node that is gone.
     let Response::Header(header) = next(&mut responses).await? else { return Err(interrupted("the node sent no header")) };
     if header.cluster_id == known.cluster_id {
-        known.check_hashes(&target, &hashes)?;
+        known.check_hashes(&target, &hashes_in(&metadata))?;
         let applied = decode_meta(&header.ledger_meta).ok().and_then(|meta| meta.applied).filter(|_| !args.stale);
         applied.map_or(Ok(()), |applied| known.check_end(&target, applied.index))?;
     }

@@ -108,7 +108,7 @@ impl Ports {
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
-        let service = service.with_peers(running.peers.clone());
+        let service = service.with_peers(running.peers.clone()).encrypting_backups(!config.backup.recipients.is_empty());
         let service = service.completing_status(observe::complete_status(config, metrics.findings.clone(), &running.lifecycle));
         let service = super::leases::start(config, running, service, close_outer.subscribe())?;
         super::backups::start(config, running, &service, metrics.backups.clone(), close_outer.subscribe())?;

@@ -7,7 +7,7 @@ use futures_util::stream::BoxStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::metadata::MetadataMap;
+use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Admin;
@@ -32,6 +32,14 @@ use crate::{clock, limits};
 /// Request metadata with log indexes, and response metadata with `index=hash` for each that the
 /// node has. Both are lists with commas.
 const AUDIT_HASHES: &str = "stampede-audit-hashes";
+
+/// Response metadata of a node whose own backups are encrypted.
+const ENCRYPTS: &str = "stampede-encrypts-backups";
+
+/// Returns whether the node that sent this response has `backup.recipients`.
+pub(crate) fn encrypts_backups(response: &MetadataMap) -> bool {
+    response.contains_key(ENCRYPTS)
+}
 
 /// Asks a backup call for the audit hashes at `indexes`. An older node ignores it.
 pub(crate) fn ask_for_hashes(request: &mut MetadataMap, indexes: impl Iterator<Item = u64>) {
@@ -79,10 +87,20 @@ impl Admin {
         BackupSource { handler: self.handler.clone(), identity: self.identity.clone(), hashes: Arc::default() }
     }
 
+    pub(crate) fn encrypting_backups(self, encrypts_backups: bool) -> Self {
+        Self { encrypts_backups, ..self }
+    }
+
     /// Creates the `BackupService` of the same port.
     pub(in crate::transport) fn backups(&self) -> Backups {
         let permits = Arc::new(Semaphore::new(limits::BACKUP_CALLS_MAX));
-        Backups { source: self.backup_source(), calls: self.calls.clone(), permits, stop: self.stop.clone() }
+        Backups {
+            source: self.backup_source(),
+            calls: self.calls.clone(),
+            permits,
+            stop: self.stop.clone(),
+            encrypts: self.encrypts_backups,
+        }
     }
 }
 
@@ -199,6 +217,7 @@ pub(in crate::transport) struct Backups {
     source: BackupSource,
     calls: Arc<CallMetrics>,
     permits: Arc<Semaphore>,
+    encrypts: bool,
     stop: watch::Receiver<bool>,
 }
 
@@ -263,6 +282,9 @@ impl BackupService for Backups {
         });
         let mut response = Response::new(call.until_the_end_of(ReceiverStream::new(stream)));
         set_list(response.metadata_mut(), hashes.into_iter());
+        if self.encrypts {
+            response.metadata_mut().insert(ENCRYPTS, MetadataValue::from_static("true"));
+        }
         Ok(response)
     }
 }

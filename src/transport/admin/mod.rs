@@ -54,6 +54,7 @@ pub struct Admin {
     stop: watch::Receiver<bool>,
     lists: Paginator,
     started: Instant,
+    encrypts_backups: bool,
     leases: Arc<leases::LeaseHints>,
     complete_status: Arc<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
 }
@@ -81,6 +82,7 @@ impl Admin {
             stop,
             lists: Paginator::default(),
             started,
+            encrypts_backups: false,
             leases: Arc::default(),
             complete_status,
         }

@@ -116,6 +116,7 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
     let order = sold(&old, "CPN");
     place(&old);
     sell_and_archive(&old);
+    assert_refused(&Folder::new().run(&old, "create", &[]), 5, &["encrypts its backups", "--recipient"]);
     old.kill(1);
     assert!(!shows_account(&target));
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, sell, truncate};
 use crate::harness::{Cluster, until};
 
 const OFTEN: &str = "backup.check_interval=200ms";
@@ -102,7 +102,12 @@ fn damage_that_cannot_be_repaired_is_reported_until_it_is_gone() {
 
 #[test]
 fn another_clusters_target_degrades_a_healthy_cluster() {
-    let (old, target) = (one_node(), Folder::new());
+    let (mut old, target) = (Cluster::new(1), Folder::new());
+    // With the same serial key, the new cluster could open no series without a floor.
+    old.write_key("08");
+    old.start(1);
+    old.until_started(1);
+    old.form();
     let theirs = target.json(&old, "create", &[]);
     let before = target.contents();
     let cluster = scheduled_with(3, target.arg(), &[OFTEN]);
