@@ -195,6 +195,13 @@ pub async fn segments(target: &Target) -> Result<Vec<Segment>, Failure> {
     Ok(target.list(AUDIT).await?.iter().filter_map(|object| Segment::parse(&object.name, object.size_bytes)).collect())
 }
 
+/// Returns when each of the last `count` segments was written, in Unix milliseconds.
+pub(crate) async fn last_written_at(target: &Target, count: usize) -> Result<Vec<u64>, Failure> {
+    let mut objects = target.list(AUDIT).await?;
+    objects.retain(|object| Segment::parse(&object.name, object.size_bytes).is_some());
+    Ok(objects[objects.len().saturating_sub(count)..].iter().map(|object| object.modified_at_ms).collect())
+}
+
 /// Returns the last log index that `segments` reach from `log_index` without a gap.
 #[must_use]
 pub fn reach(segments: &[Segment], log_index: u64) -> u64 {

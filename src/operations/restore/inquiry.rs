@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::evidence::Evidence;
 use super::loss::Leases;
@@ -10,7 +11,9 @@ use super::old_members::OldMember;
 use super::target_history::TargetHistory;
 use super::trail::Trail;
 use super::{NewNode, Options, survivor_marks};
+use crate::clock;
 use crate::domain::series::SeriesTerms;
+use crate::limits::{RESTORE_ARCHIVE_SEGMENTS_TIMED, RESTORE_ARCHIVE_WAIT_MAX};
 use crate::operations::backup::leases::{Chain, Doubt, RestoreMark, Search};
 use crate::operations::backup::location::Location;
 use crate::operations::backup::target::Target;
@@ -248,9 +251,13 @@ impl<'a> Inquiry<'a> {
             .extend(self.restores(chain).iter().flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)));
         node.probe.check_stopped(&members, self.observer).await?;
         for (location, before) in self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active()) {
-            if archive_end(&self.open(location)?).await? > *before {
+            let target = self.open(location)?;
+            // A small restore ends before a running cluster writes its next segment.
+            let written_at = archive::last_written_at(&target, RESTORE_ARCHIVE_SEGMENTS_TIMED).await?;
+            tokio::time::sleep(until_overdue(&written_at, clock::unix_ms())).await;
+            if archive_end(&target).await? > *before {
                 let message = format!("the archive in {location} grew during the restore, so its cluster is still running");
-                let next = "nothing was changed; stop every old node for good, and repeat the command";
+                let next = "nothing was changed; stop every old node for good, or add --rehearsal for a copy that cannot sell";
                 return Err(Failure::new(Code::RefusedForSafety, message, next));
             }
         }
@@ -308,6 +315,14 @@ async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {
     Ok(archive::segments(target).await?.iter().map(|segment| segment.last_index).max())
 }
 
+/// Returns the time until an archive with segments of these times has missed two intervals. An idle
+/// cluster skips intervals, so the shortest distance counts.
+fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
+    let interval_ms = written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
+    let overdue_ms = written_at_ms.iter().max().map_or(0, |last| last.saturating_add(interval_ms.saturating_mul(2)));
+    Duration::from_millis(overdue_ms.saturating_sub(now_ms).min(interval_ms.saturating_mul(2))).min(RESTORE_ARCHIVE_WAIT_MAX)
+}
+
 /// Refuses the word that a restore was unused, if its own records have a sale or a stamping.
 fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), Failure> {
     if !its_own.has_issued_since_restore {
@@ -316,4 +331,18 @@ fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), F
     let (target, id) = (history.target, &history.owner.cluster_id);
     let message = format!("cluster {id} is not an unused restore: {target} records that it issued stamps");
     Err(Failure::new(Code::RefusedForSafety, message, format!("leave out --unused-restore, or restore from {target}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recent_archive_is_waited_for() {
+        let wait_ms = |written_at_ms: &[u64], now_ms| until_overdue(written_at_ms, now_ms).as_millis();
+        assert_eq!([wait_ms(&[], 5), wait_ms(&[5], 5), wait_ms(&[0, 10_000], 30_000)], [0; 3]);
+        assert_eq!(wait_ms(&[0, 10_000, 70_000], 73_000), 17_000);
+        assert_eq!(wait_ms(&[90_000, 91_000], 0), 2_000, "the target's clock is ahead");
+        assert_eq!(wait_ms(&[0, 3_600_000], 3_600_000), RESTORE_ARCHIVE_WAIT_MAX.as_millis());
+    }
 }
