@@ -189,46 +189,46 @@ groups:
     interval: 1m
     rules:
       - record: cluster:stampede_writes:rate5m
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[5m]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[5m]))
       - record: cluster:stampede_writes_slow:ratio_rate5m
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[5m]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[5m]))
           / cluster:stampede_writes:rate5m
       - record: cluster:stampede_writes:rate30m
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[30m]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[30m]))
       - record: cluster:stampede_writes_slow:ratio_rate30m
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[30m]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[30m]))
           / cluster:stampede_writes:rate30m
       - record: cluster:stampede_writes:rate1h
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[1h]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[1h]))
       - record: cluster:stampede_writes_slow:ratio_rate1h
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[1h]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[1h]))
           / cluster:stampede_writes:rate1h
       - record: cluster:stampede_writes:rate2h
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[2h]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[2h]))
       - record: cluster:stampede_writes_slow:ratio_rate2h
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[2h]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[2h]))
           / cluster:stampede_writes:rate2h
       - record: cluster:stampede_writes:rate6h
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[6h]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[6h]))
       - record: cluster:stampede_writes_slow:ratio_rate6h
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[6h]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[6h]))
           / cluster:stampede_writes:rate6h
       - record: cluster:stampede_writes:rate1d
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[1d]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[1d]))
       - record: cluster:stampede_writes_slow:ratio_rate1d
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[1d]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[1d]))
           / cluster:stampede_writes:rate1d
       - record: cluster:stampede_writes:rate3d
-        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch"}[3d]))
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt"}[3d]))
       - record: cluster:stampede_writes_slow:ratio_rate3d
         expr: |
-          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch",le="0.25"}[3d]))
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RedeemReceipt",le="0.25"}[3d]))
           / cluster:stampede_writes:rate3d
 
   # Issuance-latency SLI: the fraction of payments whose stamps were issued over 5 s after arrival.

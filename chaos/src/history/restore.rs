@@ -13,7 +13,29 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::RunFolder;
-use crate::scenario::Complication;
+
+/// A third cluster with the same history, which could issue the serials of the other two.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Complication {
+    /// A restore is tried while the old cluster runs, and that cluster returns after the real one.
+    OldClusterAlive,
+    /// The same backup has been restored before, and that cluster was lost too.
+    EarlierRestore,
+    /// Before the restore, all nodes are started on earlier copies of their disks.
+    RevertedDisks,
+}
+
+impl Complication {
+    /// The third cluster, as reports call it.
+    pub(crate) const fn cluster(self) -> &'static str {
+        match self {
+            Self::OldClusterAlive => "the old cluster that returned",
+            Self::EarlierRestore => "the cluster of the earlier restore",
+            Self::RevertedDisks => "the cluster on reverted disks",
+        }
+    }
+}
 
 /// The output of `stampede backup restore` or `stampede recover apply`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,6 +6,7 @@ use std::ops::Not;
 use serde::{Deserialize, Serialize};
 
 use super::Span;
+use crate::history::restore::Complication;
 
 /// Unlike a fault, a disaster cannot be undone: a new cluster replaces the old one.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
@@ -27,29 +28,6 @@ pub struct Disaster {
     pub(crate) hold: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) complication: Option<Complication>,
-}
-
-/// A third cluster with the same history, which could issue the serials of the other two.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Complication {
-    /// A restore is tried while the old cluster runs, and that cluster returns after the real one.
-    OldClusterAlive,
-    /// The same backup has been restored before, and that cluster was lost too.
-    EarlierRestore,
-    /// Before the restore, all nodes are started on earlier copies of their disks.
-    RevertedDisks,
-}
-
-impl Complication {
-    /// The third cluster, as reports call it.
-    pub(crate) const fn cluster(self) -> &'static str {
-        match self {
-            Self::OldClusterAlive => "the old cluster that returned",
-            Self::EarlierRestore => "the cluster of the earlier restore",
-            Self::RevertedDisks => "the cluster on reverted disks",
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]

@@ -34,7 +34,6 @@ use serde::{Deserialize, Serialize};
 pub use alerts::Alerts;
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
-pub(crate) use disaster::Complication;
 pub use disaster::{Disaster, DisasterKind};
 pub use effect::{ExclusionGroup, FaultEffect};
 pub use failure::FailureOf2024;

@@ -255,6 +255,13 @@ impl BuyerSession<'_> {
     }
 }
 
+impl Workload {
+    /// Sends the buyer of a sealed series to its successor, once that is open.
+    pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
+        Buyer { series: self.records.as_ref().map_or(buyer.series, |records| records.current_series(buyer.series)), ..buyer }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::plan;

@@ -15,11 +15,12 @@ fn rehearse(name: &str, changes: &str) -> Value {
     let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
     built_in.retain(|key, _| ["cluster", "disaster"].contains(&key));
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
-    let traffic = "traffic = { think_time_max = '5s', payment_window = '6s' }";
+    let traffic = "traffic = { orders = '20/s', think_time_max = '5s', payment_window = '6s' }";
     // So that even this light traffic loses voids, settlements and stampings.
     let shares = "traffic.shares = { void = '20%', stamp = '40%' }";
     let scenario = base().with(&built_in.to_string()).with(traffic).with(shares).with("disaster.at = '1s'").with(changes);
-    let (_folder, run) = run_scenario(&scenario.phases("3s", "10s", "2s"));
+    // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
+    let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
     serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap()).unwrap()
 }
 

@@ -191,7 +191,11 @@ mod tests {
     fn format_is_frozen_and_survives_wrapping() {
         let (sale, stamping) = parts();
         let text = encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])));
-        assert_eq!(text, "FROZEN");
+        assert_eq!(
+            text,
+            "sr1.AQcHBwcHBwcHBwcHBwcHBwdBMjQAAAAAAAAAKAAAAAIAAAAAAABX5AAAAAAAAAnEBWJ1eWVyCG1pZHRyYW5zAnAxAnQxAQJvMQkJCQkJCQkJ\
+             CQkJCQkJCQkJCQkJCQkJCQkJCQkJCQkJQjI0AAAAAAAAA4QAAAGRv7ICgGvfKFuTsggOgxGegYzPbYdsQCDWaEWS8ofuniXhLcuE"
+        );
         let keys = vec![(sale.serials.series, KEYS[0].key_check()), (stamping.series, KEYS[1].key_check())];
         let wrapped = format!(" {}\r\n  {}\n", &text[..70], &text[70..]);
         assert_eq!(decode(&wrapped, &both_keys()), Ok(Receipt { sale, stamping: Some(stamping), keys }));

@@ -25,6 +25,8 @@ pub(super) fn scheduled_with(nodes: usize, target: &str, settings: &[&str]) -> C
 
 /// Sells an order, and waits until the metric says that it is archived.
 pub(super) fn sell_and_archive(cluster: &Cluster) {
+    // Otherwise the first backup may have the sale, and the archive no segment.
+    until("there is a backup", || cluster.nodes().into_iter().any(|node| cluster.metric_as(node, BACKUP_AT) > Some(0.0)));
     sell(cluster);
     let sold_at = std::time::Duration::from_millis(stampede::clock::unix_ms() + 1).as_secs_f64();
     until("the sale is archived", || {

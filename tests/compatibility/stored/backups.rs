@@ -40,6 +40,8 @@ fn each_released_backup_and_its_archive_restore_every_record() {
             client.run("init --wait");
             assert_eq!(client.run("upgrade status")["level"], FeatureLevel::LATEST.0, "a restore raises the level");
             until("the node serves", || client.cluster.is_serving(1));
+            // Refunds are held until then.
+            client.run("recover finish --no-payouts");
 
             let is_read = |line: &str| line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb));
             for (line, released) in answers.by_command.iter().filter(|(line, _)| is_read(line)) {

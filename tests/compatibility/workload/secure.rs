@@ -68,6 +68,8 @@ pub(crate) fn restore(start: &mut dyn FnMut(&mut Client, u64), settings: &[&str]
     client.run(&format!("init --wait --admin {}", client.cluster.admin_address(1)));
     client.run("health --wait");
     until("every node has the restored ledger", || client.cluster.same_digest());
+    // Refunds are held until then.
+    client.run("recover finish --no-payouts");
     (client, retries)
 }
 

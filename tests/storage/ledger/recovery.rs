@@ -132,7 +132,12 @@ impl World {
             7 if !self.receipts.is_empty() => {
                 return self.redeem(usize::try_from(dice.below(self.receipts.len() as u64)).unwrap());
             }
-            8 => RecoveryCommand::ReapplyPayment { payment }.into(),
+            8 if dice.below(2) == 0 => RecoveryCommand::ReapplyPayment { payment }.into(),
+            8 => {
+                let late = 40 + number;
+                let paid = record_payment(late, late, u64::from(quantity_of(late)) * 10_000);
+                return vec![paid, place_order(late), RecoveryCommand::ReapplyPayment { payment: payment_name(late) }.into()];
+            }
             9 if dice.below(3) == 0 => {
                 let amount = Rupiah::from_idr([price, price / 4 * 3, 10_000][usize::try_from(dice.below(3)).unwrap()]);
                 RecoveryCommand::RecordLostPayout { payment, amount, reference: SettlementReference::new("t2").unwrap() }.into()

@@ -8,6 +8,8 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
+mod receipts;
+
 use crate::checks::case::CommitProgress;
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
@@ -26,7 +28,7 @@ pub fn refused_had_no_effect(case: &Case) -> Finding {
         finding.mark_inconclusive(hole.clone());
     }
     commands_have_a_cause(case, &mut finding);
-    super::receipts::restored_writes_have_a_receipt(case, &mut finding);
+    receipts::restored_writes_have_a_receipt(case, &mut finding);
     refusals_come_from_the_ledger(case, &mut finding);
     finding.checked += case.lot.ops.iter().filter(|op| denied(op).is_some()).count() as u64;
     finding.inconclusive_if_empty("the log holds no effect and no call was refused")

@@ -13,8 +13,8 @@ use futures_util::future::try_join_all;
 use super::sales::{Seller, open_orders};
 use super::{Notes, Rehearsal, form_restored, start_all};
 use crate::cluster::{Node, RestoreSource, RestoreTerms, Storage};
+use crate::history::restore::Complication;
 use crate::limits;
-use crate::scenario::Complication;
 
 impl Rehearsal<'_> {
     pub(super) async fn complicate_before_backup(&self, notes: &mut Notes) -> anyhow::Result<()> {

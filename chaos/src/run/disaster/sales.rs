@@ -15,12 +15,12 @@ use super::read_patiently;
 use crate::client::issuance_client;
 use crate::cluster::Node;
 use crate::history::order_text;
-use crate::history::restore::{SpareFacts, SpareSale};
+use crate::history::restore::{Complication, SpareFacts, SpareSale};
 use crate::host::network::Role;
 use crate::limits;
 use crate::proto::admin::ListOrdersRequest;
 use crate::proto::v1::{Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse};
-use crate::scenario::{Complication, Scenario, Series};
+use crate::scenario::{Scenario, Series};
 
 /// Some of the orders that await their payment.
 pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {

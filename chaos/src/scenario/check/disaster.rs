@@ -6,8 +6,9 @@ use std::time::Duration;
 use anyhow::ensure;
 
 use super::{check_series_code, check_span_range};
+use crate::history::restore::Complication;
 use crate::limits;
-use crate::scenario::{Complication, Disaster, DisasterKind, FaultEffect, Scenario};
+use crate::scenario::{Disaster, DisasterKind, FaultEffect, Scenario};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };

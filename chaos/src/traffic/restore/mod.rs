@@ -16,7 +16,6 @@ use parking_lot::Mutex;
 
 use self::portal::{Journal, Payout};
 pub(crate) use self::recovery::{catch_up, close_recovery, redeem_receipts, write_payouts, write_statement};
-use super::plan::Buyer;
 use super::{Workload, operator};
 use crate::history::{
     Consistency, HistoryClosed, Outcome, PaymentName, Purpose, Request, SerialsSeen, SeriesCode, Text, WriteAnswer, Written,
@@ -81,7 +80,7 @@ impl ClientRecords {
     }
 
     /// The successor of a sealed series, once that is open.
-    fn current_series(&self, series: SeriesCode) -> SeriesCode {
+    pub(super) fn current_series(&self, series: SeriesCode) -> SeriesCode {
         self.successors.lock().get(&series).copied().unwrap_or(series)
     }
 
@@ -108,13 +107,6 @@ impl ClientRecords {
             [0, seen.quantity.saturating_sub(1)].map(|at| (seen.series, seen.first_number + u64::from(at)))
         };
         lost.into_iter().step_by(stride).flat_map(ends).collect()
-    }
-}
-
-impl Workload {
-    /// Sends the buyer of a sealed series to its successor, once that is open.
-    pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
-        Buyer { series: self.records.as_ref().map_or(buyer.series, |records| records.current_series(buyer.series)), ..buyer }
     }
 }
 

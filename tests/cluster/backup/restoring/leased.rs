@@ -138,7 +138,7 @@ fn rehearsal_runs_beside_the_cluster_marks_nothing_and_never_sells() {
     assert_eq!((&rehearsed["rehearsal"], &rehearsed["marked_targets"]), (&json!(true), &json!([])));
     let mut copy = started(copy);
     assert_eq!(serial_status(&copy, &order), "issued");
-    assert_refused(&copy.stampede(&["order", "place", "--series", "CPN"]), 1, &["REHEARSAL"]);
+    assert_refused(&copy.stampede(&["order", "place", "--series", "CPN"]), 5, &["REHEARSAL"]);
     sold(&old, "CPN");
 
     let of_copy = Folder::new();

@@ -2,8 +2,8 @@
 
 use crate::checks::Finding;
 use crate::history::Announcement;
+use crate::history::restore::Complication;
 use crate::history::restore::{RecoveryFacts, SpareFacts};
-use crate::scenario::Complication;
 
 pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding: &mut Finding) {
     if recovery.refused_beside_old == Some(false) {
@@ -52,8 +52,8 @@ fn outdated_cluster_halts(spare: &SpareFacts, finding: &mut Finding) {
 mod tests {
     use super::*;
     use crate::history::AnnouncedGap;
+    use crate::history::restore::Complication::{EarlierRestore, OldClusterAlive, RevertedDisks};
     use crate::history::restore::SpareSale;
-    use crate::scenario::Complication::{EarlierRestore, OldClusterAlive, RevertedDisks};
 
     /// The restore's gap is from 100 to 200.
     fn checked(recovery: &RecoveryFacts) -> Finding {

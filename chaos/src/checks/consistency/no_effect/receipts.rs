@@ -1,6 +1,6 @@
 //! The parts of V9 and V11 for `RedeemReceipt`, which the log shows as one or two other commands.
 
-use super::no_effect::was_sent_before_commit;
+use super::was_sent_before_commit;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding};
 use crate::history::{Digest, OrderId, Outcome, Request, SeriesCode, WriteAnswer};
