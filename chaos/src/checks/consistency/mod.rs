@@ -5,5 +5,6 @@ pub mod linearizability;
 pub mod linearizability_search;
 pub mod no_effect;
 pub mod real_time_order;
+mod receipts;
 pub mod sessions;
 pub mod unknowns;

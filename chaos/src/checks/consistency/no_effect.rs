@@ -8,8 +8,7 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
-mod receipts;
-
+use super::receipts::{self, was_sent_before_commit};
 use crate::checks::case::CommitProgress;
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
@@ -70,11 +69,6 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         });
     }
     finding.doubt(unexplained, "commands in the log may come from calls that are missing from the history");
-}
-
-/// A call cannot have caused an entry that was known to be committed before the call was sent.
-pub(super) fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgress) -> bool {
-    place.log_index > reach.before(op.invoke.at_ns)
 }
 
 /// A node retries a call at the new leader after a leader change, so a call may be reported as a

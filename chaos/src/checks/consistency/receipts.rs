@@ -1,9 +1,9 @@
 //! The parts of V9 and V11 for `RedeemReceipt`, which the log shows as one or two other commands.
 
-use super::was_sent_before_commit;
+use crate::checks::case::CommitProgress;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding};
-use crate::history::{Digest, OrderId, Outcome, Request, SeriesCode, WriteAnswer};
+use crate::history::{Digest, OrderId, Outcome, Place, Request, SeriesCode, WriteAnswer};
 use crate::model::{Answer, describe};
 
 type Subject<'a> = (OrderId, Option<&'a (Digest, SeriesCode, u64)>);
@@ -79,6 +79,11 @@ fn explains(
         }
         _ => false,
     }
+}
+
+/// A call cannot have caused an entry that was known to be committed before the call was sent.
+pub(super) fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgress) -> bool {
+    place.log_index > reach.before(op.invoke.at_ns)
 }
 
 #[cfg(test)]
