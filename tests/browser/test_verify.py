@@ -46,7 +46,7 @@ def shop(new_cluster: Callable[..., Cluster]) -> Shop:
     # One cluster with the same key has sold nothing, and another has lost the sale in a restore.
     urls["unknown"] = new_cluster().init().open_series().url("client", f"/verify/{issued}")
     restored = new_cluster()
-    restored.run("backup", "restore", backups, "--config", str(restored.config(1)))
+    restored.run("backup", "restore", backups, "--rehearsal", "--config", str(restored.config(1)))
     urls["gap"] = restored.init().url("client", f"/verify/{issued}")
     urls["unconfirmed"] = restored.url("client", f"/verify/{unconfirmed}")
     return Shop(cluster, order, stamped, urls)
