@@ -3,7 +3,7 @@
 //! A run with a disaster has two clusters. `history.bin` has the calls to both, as they were
 //! answered. `log.bin`, `events.bin` and the scans are the new cluster's, from index 0. The log and
 //! the events of the old cluster are in files of their own. The calls to a third cluster, in a
-//! disaster with a complication, are not in the history: [`SpareFacts`] has their results.
+//! disaster with a complication, are not in the history: `SpareFacts` has their results.
 
 use std::collections::BTreeMap;
 use std::io;
