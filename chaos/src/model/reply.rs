@@ -47,7 +47,7 @@ pub enum Answer {
         first_number: u64,
         end_number: u64,
     },
-    /// Of a command of a recovery: the ordinary steps that it took, in their order.
+    /// The ordinary steps that a recovery command performed, in order.
     Recovered {
         steps: Vec<(Request, Answer)>,
         /// It put a stamping back whose order had no stamp left for it.

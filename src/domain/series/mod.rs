@@ -147,7 +147,7 @@ impl Series {
     }
 
     /// Seals the series if it would still issue a number that a lost history has issued. The floor
-    /// of the restore was then wrong, and nothing shows how far that history went.
+    /// of the restore was then too low, and the highest serial of that history is unknown.
     pub(super) fn seal_if_reached(&mut self, number: u64) -> bool {
         let is_reached = number >= self.next_number();
         if is_reached {

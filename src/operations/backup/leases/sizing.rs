@@ -36,7 +36,7 @@ impl Stock {
     }
 
     /// Returns the ceiling for `wanted` more stamps. A restore skips them, so they are at most half
-    /// of the free stock. Rounding up lets the series sell out.
+    /// of the free stock. That half is rounded up, so that the last serial can be leased too.
     pub(super) fn ceiling(self, wanted: u64) -> u64 {
         self.promised() + wanted.min(self.free().div_ceil(2))
     }
