@@ -11,6 +11,7 @@ mod revision;
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
 const FILES: &[&str] = &[
     "stampede/v1/issuance.proto",
+    "stampede/v1/payout_links.proto",
     "stampede/v1/receipts.proto",
     "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
@@ -21,6 +22,7 @@ const FILES: &[&str] = &[
     "stampede/admin/v1/leases.proto",
     "stampede/admin/v1/payments.proto",
     "stampede/admin/v1/recovery.proto",
+    "stampede/admin/v1/refunds.proto",
     "stampede/admin/v1/support.proto",
     "stampede/raft/v1/raft.proto",
     "stampede/storage/v1/storage.proto",
@@ -57,10 +59,15 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1");
     // These are rare and large, and would otherwise set the size of every reply.
-    for field in ["payment_reversed", "entry_corrected", "recovery"] {
+    for field in ["payment_reversed", "entry_corrected", "recovery", "refund"] {
         builder = builder.boxed(format!(".stampede.storage.v1.Reply.outcome.{field}"));
     }
-    for field in ["Command.command.recovery", "RecoveryCommand.command.restore_sale", "RecoveryOutcome.outcome.sold"] {
+    for field in [
+        "Command.command.recovery",
+        "Command.command.refund",
+        "RecoveryCommand.command.restore_sale",
+        "RecoveryOutcome.outcome.sold",
+    ] {
         builder = builder.boxed(format!(".stampede.storage.v1.{field}"));
     }
     builder.compile_fds(descriptors)?;

@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = RestoreBug::IgnoreArchiveAhead as u8;
+pub const LAST: u8 = RefundBug::SendWithoutLookUp as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -130,6 +130,23 @@ pub(crate) enum RestoreBug {
 }
 
 impl RestoreBug {
+    #[inline]
+    pub(crate) fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard of automatic refunds. The numbers continue
+/// [`RestoreBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum RefundBug {
+    /// Sends the request of an attempt again, or that of a new one, without looking at the gateway's
+    /// refunds.
+    SendWithoutLookUp = 44,
+}
+
+impl RefundBug {
     #[inline]
     pub(crate) fn is_active(self) -> bool {
         is(self as u8)

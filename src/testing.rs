@@ -4,6 +4,15 @@
 pub use crate::consensus::node::repair::rebuild::may_discard;
 pub use crate::consensus::node::repair::testing::Repairs;
 pub use crate::consensus::repair::report::{CurrentRepair, RepairReport};
+pub use crate::domain::payment::approval::{Approval, ManualEntry};
+pub use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
+pub use crate::domain::payment::key::{attempt_of_key, link_key, link_of_key, refund_key};
+pub use crate::domain::payment::method::{PaymentMethod, RefundSupport};
+pub use crate::domain::payment::obstacle::{Obstacle, Remedy};
+pub use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
+pub use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+pub use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
+pub use crate::domain::payment::status::{Payer, RefundContext, RefundState, RefundStatus};
 pub use crate::domain::recovery::{
     LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
     RecoveryTerms, SaleEffects, SerialLeases,

@@ -5,6 +5,9 @@ use super::caller::{Caller, Role};
 use super::drill::DrillId;
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
+use super::payment::approval::ManualEntry;
+use super::payment::payout::Channel;
+use super::payment::refund_command::{RefundCommand, RefundStep};
 use super::payment::{CorrectionReason, PaymentDetails, ReversalKind, ReversedAmount};
 use super::policy::PolicyTerms;
 use super::recovery::RecoveryCommand;
@@ -100,6 +103,22 @@ pub enum Command {
     Drill(Box<(DrillId, Self)>),
     /// A step of the recovery after a restore, or a change of the serial leases.
     Recovery(Box<RecoveryCommand>),
+    /// A step in the payout of a refund, or a change of the refund policy.
+    Refund(Box<RefundCommand>),
+}
+
+impl From<RefundCommand> for Command {
+    fn from(command: RefundCommand) -> Self {
+        Self::Refund(Box::new(command))
+    }
+}
+
+impl RefundStep {
+    /// Returns the command that takes this step for `payment`.
+    #[must_use]
+    pub fn of(self, payment: PaymentName) -> Command {
+        RefundCommand::Of(payment, self).into()
+    }
 }
 
 impl Command {
@@ -154,8 +173,10 @@ impl Command {
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
-            Self::Recovery(_) => FeatureLevel::TWO,
-            Self::Attributed(attributed) if matches!(attributed.1, Self::Recovery(_)) => FeatureLevel::TWO,
+            Self::Recovery(_) | Self::Refund(_) => FeatureLevel::TWO,
+            Self::RecordDetailedPayment { details, .. } if details.method.is_some() => FeatureLevel::TWO,
+            Self::Attributed(attributed) if matches!(attributed.1.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
+            Self::Drill(drill) if matches!(drill.1.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
             Self::RecordRestore { .. }
             | Self::SkipSerials { .. }
@@ -179,6 +200,38 @@ impl Command {
         }
     }
 
+    /// What a second clerk would have to approve, if a clerk gave this command.
+    pub(crate) fn manual_entry(&self) -> Option<(&PaymentName, ManualEntry)> {
+        let settlement = |amount: &Rupiah, reference: &SettlementReference| ManualEntry::Settlement {
+            amount: *amount,
+            reference: reference.clone(),
+        };
+        Some(match self {
+            Self::RecordPayment { payment, order, amount } | Self::RecordDetailedPayment { payment, order, amount, .. } => {
+                (payment, ManualEntry::Payment { order: *order, amount: *amount })
+            }
+            Self::SettleRefund { payment, amount, reference } => (payment, settlement(amount, reference)),
+            Self::CorrectEntry { payment, entry, .. } => (payment, ManualEntry::Correction { entry: *entry }),
+            Self::ReversePayment { payment, reference, kind, amount } => {
+                (payment, ManualEntry::Reversal { reference: reference.clone(), kind: *kind, amount: *amount })
+            }
+            Self::Recovery(command) => match &**command {
+                RecoveryCommand::RecordLostPayout { payment, amount, reference } => (payment, settlement(amount, reference)),
+                _ => return None,
+            },
+            Self::Refund(command) => match &**command {
+                RefundCommand::Of(payment, RefundStep::FailTransfer { reference }) => {
+                    (payment, ManualEntry::FailedTransfer { reference: reference.clone() })
+                }
+                RefundCommand::Of(payment, RefundStep::Abandon { number }) => {
+                    (payment, ManualEntry::AbandonedAttempt { number: *number })
+                }
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+
     /// Whether the command has the highest priority: money has already moved, or it is an
     /// operator's.
     pub(crate) fn is_confirmation(&self) -> bool {
@@ -187,6 +240,10 @@ impl Command {
             Self::Drill(drill) => drill.1.is_confirmation(),
             Self::Recovery(command) => {
                 !matches!(**command, RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_))
+            }
+            // A new attempt can wait until the overload is over.
+            Self::Refund(command) => {
+                !matches!(**command, RefundCommand::Of(_, RefundStep::Start { .. } | RefundStep::Defer { .. }))
             }
             Self::RecordPayment { .. }
             | Self::RecordDetailedPayment { .. }
@@ -216,6 +273,7 @@ impl Caller {
     pub fn may_give(&self, command: &Command) -> bool {
         match (self.role, command) {
             (_, Command::Attributed(_)) => false,
+            (_, Command::Refund(command)) => self.may_take(command),
             (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
                 self.sees_account(account)
             }
@@ -243,6 +301,30 @@ impl Caller {
             | (Role::Drill, Command::Drill(_))
             | (Role::Admin, _) => true,
             _ => false,
+        }
+    }
+
+    /// What a gateway's books show is recorded by a node alone, without a caller.
+    fn may_take(&self, command: &RefundCommand) -> bool {
+        let RefundCommand::Of(payment, step) = command else { return self.role == Role::Admin };
+        let is_clerk = matches!(self.role, Role::Clerk | Role::Admin);
+        match step {
+            RefundStep::Approve(_)
+            | RefundStep::Claim { .. }
+            | RefundStep::Unclaim { .. }
+            | RefundStep::Retry
+            | RefundStep::Abandon { .. } => is_clerk,
+            RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. } => {
+                is_clerk || (self.role == Role::Gateway && payment.gateway.as_str() == self.name())
+            }
+            RefundStep::Start { channel: Channel::Link(_), .. } | RefundStep::Resend { .. } => {
+                matches!(self.role, Role::Portal | Role::Admin)
+            }
+            RefundStep::Start { .. }
+            | RefundStep::Defer { .. }
+            | RefundStep::Accept { .. }
+            | RefundStep::Fail { .. }
+            | RefundStep::RecordPayout { .. } => false,
         }
     }
 }

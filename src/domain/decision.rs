@@ -5,6 +5,8 @@ use std::fmt;
 use super::drill::DrillId;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
+use super::payment::approval::Approval;
+use super::payment::refund_command::RefundOutcome;
 use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
 use super::policy::Policy;
 use super::recovery::RecoveryOutcome;
@@ -30,6 +32,7 @@ pub enum Change {
     RefundRemoved(PaymentName),
     /// A change of a drill's ledger.
     Drill(Box<(DrillId, Self)>),
+    Approval(Box<Approval>),
 }
 
 impl Change {
@@ -112,6 +115,13 @@ pub enum Outcome {
         number: StampNumber,
     },
     Recovery(Box<RecoveryOutcome>),
+    Refund(Box<RefundOutcome>),
+}
+
+impl From<RefundOutcome> for Outcome {
+    fn from(outcome: RefundOutcome) -> Self {
+        Self::Refund(Box::new(outcome))
+    }
 }
 
 /// The values of [`Refusal::may_pass`].
@@ -180,6 +190,8 @@ refusals! {
     TrafficHeld "TRAFFIC_HELD" TEMPORARY "the cluster was restored, and holds traffic until `stampede recover resume`";
     NotRestored "NOT_RESTORED" PERMANENT "the cluster was not restored, so it has no recovery";
     LeaseStale "LEASE_STALE" PERMANENT "the serial leases have changed meanwhile";
+    TransferFailed "TRANSFER_FAILED" PERMANENT
+        "the transfer with this reference is recorded as failed: a new transfer needs a reference of its own";
     SeriesReused { field } "SERIES_REUSED" PERMANENT "the series exists with a different {field}";
     OrderIdReused { field } "ORDER_ID_REUSED" PERMANENT "the order exists with a different {field}";
     PaymentIdReused { field } "PAYMENT_ID_REUSED" PERMANENT "the payment exists with a different {field}";
@@ -207,8 +219,15 @@ refusals! {
     BalanceExhausted "BALANCE_EXHAUSTED" TEMPORARY "the account has no unused stamp";
     NoReplacement "NO_REPLACEMENT" TEMPORARY
         "the stamp was sold before a restore and needs a new serial, but no series of its face value has one: open a series";
+    AttemptStale "ATTEMPT_STALE" TEMPORARY "the refund or its attempt has changed meanwhile: read it again";
     RecoveryOpen "RECOVERY_OPEN" TEMPORARY
         "the history that a restore lost may have used or paid this: it is held until `stampede recover finish`";
+    AttemptOpen "ATTEMPT_OPEN" TEMPORARY
+        "a gateway may be paying this refund: wait for the attempt to end, or abandon it ten minutes after its last request";
+    RefundClaimed "REFUND_CLAIMED" TEMPORARY "another clerk or batch is paying this refund: ask the clerk, or end the claim";
+    PaymentDisputed "PAYMENT_DISPUTED" TEMPORARY "the refund is held until the dispute of its payment is won or lost";
+    RefundNotAutomatic "REFUND_NOT_AUTOMATIC" TEMPORARY "the refund policy does not pay this refund in this way";
+    DailyCapReached "DAILY_CAP_REACHED" TEMPORARY "today's automatic refunds have reached their cap: try again tomorrow";
     VoidWindowClosed "VOID_WINDOW_CLOSED" TEMPORARY "the window for voiding the order has closed";
     RefundAmountWrong "REFUND_AMOUNT_WRONG" PERMANENT "the amount differs from the refund due for this payment";
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" TEMPORARY "the version must be one higher than that of the policy in force";
@@ -218,9 +237,13 @@ refusals! {
     RefundSettled "REFUND_SETTLED" TEMPORARY "the payment's refund is settled: correct the settlement first";
     ReversalTooLarge "REVERSAL_TOO_LARGE" PERMANENT "the payment has less left to reverse";
     ReversalsFull "REVERSALS_FULL" PERMANENT "the payment has too many partial reversals: only the rest can be reversed";
+    TransfersFull "TRANSFERS_FULL" PERMANENT "the payment has too many disputes or failed transfers to record another";
+    CallerUnknown "CALLER_UNKNOWN" PERMANENT "two clerks can be told apart only if they authenticate: turn on security first";
     ReceiptConflict "RECEIPT_CONFLICT" TEMPORARY
         "the ledger contradicts this genuine receipt, so a serial may have been issued twice: keep it, and notify the operator";
     LeaseExhausted "LEASE_EXHAUSTED" TEMPORARY "the series has reached its serial lease, which the leader extends in the backup target";
+    ApprovalRequired "APPROVAL_REQUIRED" TEMPORARY
+        "an entry of this amount needs a second clerk: ask one to run the same command with --approve, then run it again";
 }
 
 impl std::error::Error for Refusal {}

@@ -18,6 +18,8 @@
 //! - **fee**: the part of a payment that the buyer paid on top of the price.
 //! - **reversal**: money that went back to the buyer at the gateway. It pays a refund or *revokes*
 //!   unused stamps. What it covers in neither way is *lost*.
+//! - **failed transfer**: a reversal or a settlement whose money came back, or never left.
+//! - **attempt**: one try to pay a refund through a gateway. A **claim** reserves it for a clerk.
 //! - **correction**: an entry that undoes a wrong payment or settlement.
 //! - **stamp**: one serial number. A **stamping** puts it on one document, which the ledger knows
 //!   by its digest.
@@ -42,9 +44,9 @@
 //! - capacity = issued + voided + replacements + gaps - put back + reserved + free, for every
 //!   series. Only a gap can leave fewer stamps than are reserved.
 //! - received + lost = issued value + fees + held + refund due + refunded + reversed, at every log
-//!   index. A payment never has both valid stamps and a refund.
-//! - A recorded payment only gains reversals, and a refund is only paid. Only a correction undoes
-//!   either, and a correction never changes.
+//!   index. A refund never covers a valid stamp.
+//! - A recorded payment only gains reversals, and a refund is only paid. Only a correction or a
+//!   failed transfer undoes either, and those never change.
 //! - An order makes only these transitions: `AwaitingPayment → Issued | Cancelled | Expired`,
 //!   `Expired → Issued`, `Issued → Voided`.
 //! - A stamp is only ever on one document, and a document uses at most one stamp of each order.

@@ -6,6 +6,8 @@
 
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
+use super::payment::refund_policy::Payouts;
+use super::payment::status::RefundContext;
 use super::payment::{Balance, Payment, PaymentOutcome};
 use super::recovery::Recovery;
 use super::refund::Refund;
@@ -27,7 +29,7 @@ pub struct Totals {
     pub payments: PaymentCounts,
     /// Refunds that are due, plus `refunds_settled`.
     pub refunds: u64,
-    /// Settlements, including those that were corrected.
+    /// Settlements, including those that were corrected or bounced.
     pub refunds_settled: u64,
     pub received: Rupiah,
     /// The value of all orders ever issued.
@@ -54,6 +56,7 @@ pub struct Totals {
     pub reversals: u64,
     pub corrections: u64,
     pub recovery: Recovery,
+    pub payouts: Payouts,
 }
 
 /// Recorded payments by what became of them. All but the applied ones fell due, whether they are
@@ -128,6 +131,11 @@ impl Totals {
         self.refunds - self.refunds_settled
     }
 
+    /// What the status of each refund depends on at `now`.
+    pub(crate) const fn refund_context(&self, now: LedgerTime) -> RefundContext {
+        RefundContext { payouts: self.payouts, is_recovery_open: self.recovery.open.is_some(), now }
+    }
+
     /// Counts an order that is new (`before` is none) or took a step from state to state.
     pub fn count_order(&mut self, before: Option<&OrderState>, after: &Order) {
         if let Some(before) = before {
@@ -178,6 +186,16 @@ impl Totals {
     pub fn count_settlement(&mut self, refund: &Refund) {
         self.refunds_settled += 1;
         self.refunded = self.refunded.plus(refund.amount);
+    }
+
+    /// Counts a refund that is new, or of which more is owed or less is paid.
+    pub(super) fn count_revised_refund(&mut self, before: Option<&Refund>, after: &Refund) {
+        let paid = |refund: &Refund| refund.total().minus(refund.owed());
+        self.due_ever = self.due_ever.minus(before.map_or(Rupiah::ZERO, Refund::total)).plus(after.total());
+        self.refunded = self.refunded.minus(before.map_or(Rupiah::ZERO, paid)).plus(paid(after));
+        let is_reopened = before.is_some_and(|before| before.settled.is_some()) && after.settled.is_none();
+        self.refunds += u64::from(before.is_none() || is_reopened);
+        self.payouts.reopened += u64::from(is_reopened);
     }
 
     const fn orders_in(&mut self, state: &OrderState) -> &mut u64 {

@@ -60,6 +60,16 @@ pub const API_KEYS_MAX: usize = 256;
 pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
 /// Partial reversals of one payment. One more is accepted if it returns all that is left.
 pub const PARTIAL_REVERSALS_MAX: usize = 16;
+/// Failed transfers of one payment. Each of its reversals and attempts may become one.
+pub(crate) const FAILED_TRANSFERS_MAX: usize = 64;
+/// Disputes of one payment. Card schemes allow a few stages of one.
+pub(crate) const DISPUTES_MAX: usize = 16;
+/// Transfers that a gateway may fail for one refund before it goes another way.
+pub(crate) const REFUND_FAILURES_MAX: u32 = 5;
+/// How long after its last request an attempt can be abandoned: far longer than any request lives.
+pub(crate) const ABANDON_AFTER_MS: u64 = 10 * 60 * 1_000;
+/// How long an approval holds: a week covers a bank transfer across a long holiday.
+pub(crate) const APPROVAL_VALID_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 /// Bytes in the reason for a correction: a sentence or two.
 pub const CORRECTION_REASON_BYTES_MAX: usize = 200;
 /// Serials that receipts can add to one stamping: one for each lost history that stamped the same

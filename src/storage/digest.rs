@@ -21,8 +21,8 @@
 //!   authenticity depends on protecting the disk and the peer connections.
 
 use super::codec::{
-    encode_correction, encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping,
-    encode_totals, write_order, write_payment,
+    encode_approval, encode_correction, encode_order, encode_payment, encode_policy, encode_refund, encode_series,
+    encode_stamping, encode_totals, write_order, write_payment,
 };
 use super::{AuditHash, StateDigest, keys};
 use crate::domain::Change;
@@ -51,6 +51,7 @@ impl EncodedRecord {
             Change::Correction(correction) => {
                 Self { key: keys::correction(correction.entry), value: encode_correction(correction) }
             }
+            Change::Approval(approval) => Self { key: keys::approval(&approval.payment), value: encode_approval(approval) },
             Change::Drill(drill) => {
                 let Self { key, value } = Self::of(&drill.1);
                 Self { key: keys::in_ledger(Some(drill.0), key), value }

@@ -33,6 +33,7 @@
 //!         13 account 2f !place(12)      order id(16): index of orders, by account, newest first
 //!         14 account 2f place(12)       index of issued orders, by account (`indexes::issued`)
 //!         15 account 2f document(32) place(12)    order id(16): index of stampings, by account
+//!         16 gateway 2f payment id      ApprovalRecord
 //! ```
 
 use super::StorageError;
@@ -49,8 +50,8 @@ pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
 
 /// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
-/// and `Audit` through its head. The other tables, except `Meta`, are indexes derived from those.
-/// `Drills` has the same tables for each drill.
+/// `Approvals`, and `Audit` through its head. The other tables, except `Meta`, are indexes derived
+/// from those. `Drills` has the same tables for each drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -76,6 +77,7 @@ pub enum Table {
     PlacedOrders = 19,
     IssuedOrders = 20,
     AccountStampings = 21,
+    Approvals = 22,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -83,12 +85,12 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 /// Returns whether single keys are read from the table with this tag. The others are read only by
 /// range, and need neither a hash table nor a Bloom filter.
 pub(super) fn has_look_ups(tag: u8) -> bool {
-    tag < Table::Accounts as u8
+    (tag < Table::Accounts as u8 || tag == Table::Approvals as u8)
         && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit].iter().all(|table| *table as u8 != tag)
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::AccountStampings;
+    pub(super) const LAST: Self = Self::Approvals;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -263,6 +265,10 @@ pub fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
 #[must_use]
 pub fn correction(entry: Place) -> Vec<u8> {
     tagged(Table::Corrections, &[&entry.log_index.to_be_bytes(), &entry.offset.to_be_bytes()])
+}
+
+pub(super) fn approval(payment: &PaymentName) -> Vec<u8> {
+    payment_key_in(Table::Approvals, payment)
 }
 
 fn payment_key_in(table: Table, name: &PaymentName) -> Vec<u8> {

@@ -4,7 +4,8 @@
 use crate::domain::caller::{Caller, Role};
 use crate::domain::command::Command;
 use crate::domain::decision::Refusal;
-use crate::domain::ledger::LedgerView;
+use crate::domain::ledger::{LedgerView, payment_ids};
+use crate::domain::payment::refund_command::RefundCommand;
 use crate::domain::recovery::RecoveryCommand;
 
 pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Command) -> Result<Option<Refusal>, V::Error> {
@@ -19,6 +20,12 @@ pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Comman
             RecoveryCommand::RestoreStamping(stamping) => &stamping.order,
             _ => return Ok(None),
         },
+        Command::Refund(command) => {
+            let RefundCommand::Of(name, _) = &**command else { return Ok(None) };
+            let order = payment_ids::find(view, name)?.map(|payment| view.order(payment.order)).transpose()?.flatten();
+            let is_own = order.is_some_and(|order| caller.sees_account(&order.account));
+            return Ok((!is_own).then_some(Refusal::PaymentUnknown));
+        }
         _ => return Ok(None),
     };
     // To a portal, the order of another one does not exist.

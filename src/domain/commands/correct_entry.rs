@@ -35,8 +35,15 @@ pub(super) fn decide<V: LedgerView>(
     if !is_settlement && records.payment.recorded != entry {
         return refused(Refusal::EntryUnknown);
     }
-    if records.payment.reversals.iter().any(|reversal| reversal.place >= entry) {
+    let was_reversed = !is_settlement && records.payment.undone_reversals().next().is_some();
+    if was_reversed || records.payment.reversals.iter().any(|reversal| reversal.place >= entry) {
         return refused(Refusal::PaymentReversed);
+    }
+    match records.refund.as_ref().filter(|refund| refund.settled.is_none()).map(|refund| &refund.payout) {
+        Some(payout) if !payout.parts.is_empty() => return refused(Refusal::RefundSettled),
+        Some(payout) if payout.open_attempt().is_some() => return refused(Refusal::AttemptOpen),
+        Some(payout) if payout.claim.is_some() => return refused(Refusal::RefundClaimed),
+        _ => {}
     }
     let mut correction = Correction {
         entry,

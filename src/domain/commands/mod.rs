@@ -20,10 +20,10 @@ mod place_order;
 mod record_payment;
 mod record_restore;
 mod recovery;
+mod refund;
 mod reverse_payment;
 mod rotate_serial_key;
 mod set_policy;
-mod settle_refund;
 mod skip_serials;
 mod stamp_document;
 mod stamp_from_account;
@@ -31,6 +31,7 @@ mod void_order;
 
 use record_payment::Report;
 
+use super::caller::Caller;
 use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
 use super::ledger::{LedgerView, payment_ids};
@@ -62,7 +63,12 @@ pub fn apply_at_level<V: LedgerView>(
     now: LedgerTime,
     command: &Command,
 ) -> Result<Decision, V::Error> {
-    let step = Step { place, now, level };
+    decide(view, Step { place, now, level }, None, command)
+}
+
+/// `caller` is the one whose rights were checked, if the command has any.
+fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command: &Command) -> Result<Decision, V::Error> {
+    let place = step.place;
     // Consensus proposes no such command. A history that claims to have executed one fails its
     // replay here.
     if step.level < command.level() {
@@ -95,18 +101,24 @@ pub fn apply_at_level<V: LedgerView>(
         Command::VoidForSellerFault { order } => void_order::decide(view, step, *order, RefundReason::SellerFault),
         Command::StampDocument { order, document } => stamp_document::decide(view, step, *order, *document),
         Command::StampFromAccount { account, document } => stamp_from_account::decide(view, step, account, *document),
-        Command::SettleRefund { payment, amount, reference } => settle_refund::decide(view, step, payment, *amount, reference),
+        Command::SettleRefund { payment, amount, reference } => {
+            refund::settle::decide(view, step, caller, payment, *amount, reference)
+        }
         Command::SetPolicy(terms) => set_policy::decide(view, step, *terms),
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
         Command::RecordRestore { .. } => record_restore::decide(view, step),
         Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
         Command::Attributed(attributed) => match attributed::refusal(view, &attributed.0, &attributed.1)? {
             Some(refusal) => Ok(Decision::refused(place, refusal)),
-            None => apply_at_level(view, level, place, now, &attributed.1),
+            None => {
+                let (caller, action) = &**attributed;
+                refund::approval::require(view, step, caller, action, decide(view, step, Some(caller), action)?)
+            }
         },
         Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
         Command::Recovery(command) => recovery::decide(view, step, command),
+        Command::Refund(command) => refund::decide(view, step, caller, command),
     }
 }
 

@@ -35,6 +35,13 @@ impl PaidRecords {
         Balance::of(&self.payment, self.valid_value(), self.refund.as_ref())
     }
 
+    /// Stores a refund that is new or revised, and counts the difference.
+    pub(super) fn replace_refund(&mut self, refund: Refund) {
+        self.totals.count_revised_refund(self.refund.as_ref(), &refund);
+        self.changes.push(Change::Refund(refund.clone()));
+        self.refund = Some(refund);
+    }
+
     /// Voids unused stamps, last first, until the revoked ones are worth `money` in whole stamps.
     /// Returns how many it voided, and whether that voided the order.
     pub(super) fn revoke<V: LedgerView>(&mut self, view: &V, step: Step, money: Rupiah) -> Result<(u32, bool), V::Error> {

@@ -82,12 +82,13 @@ pub(super) fn record_new<V: LedgerView>(
         aliases: unused_ids(view, step, name, details)?,
         reversals: Vec::new(),
         lost: Rupiah::ZERO,
+        method: details.method,
+        disputes: Vec::new(),
+        failures: Vec::new(),
     };
     totals.count_payment(&payment);
     if let Some(reason) = RefundReason::of(&payment.outcome) {
-        let (due, due_at) = (step.place, step.now);
-        let refund =
-            Refund { payment: name.clone(), order, amount, reason, due, due_at, settled: None, returned: Rupiah::ZERO };
+        let refund = Refund::new(&payment, reason, amount, step.place, step.now);
         totals.count_refund(&refund);
         changes.push(Change::Refund(refund));
     }

@@ -9,8 +9,9 @@ use super::{Step, find_payment, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
+use crate::domain::payment::payout::AttemptState;
 use crate::domain::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
-use crate::domain::refund::Settlement;
+use crate::domain::refund::{Refund, Settlement};
 use crate::limits;
 
 pub(super) fn decide<V: LedgerView>(
@@ -21,8 +22,44 @@ pub(super) fn decide<V: LedgerView>(
     kind: ReversalKind,
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
+    match find_payment(view, step, name)? {
+        Some(payment) => decide_for(view, step, payment, Transfer { reference, kind, may_be_settled: true }, stated),
+        None => Ok(Decision::refused(step.place, Refusal::PaymentUnknown)),
+    }
+}
+
+/// Records a payout that is known not to be the one which settled the refund.
+pub(super) fn decide_second_payout<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: Payment,
+    reference: &SettlementReference,
+    amount: Rupiah,
+) -> Result<Decision, V::Error> {
+    let transfer = Transfer { reference, kind: ReversalKind::Refund, may_be_settled: false };
+    decide_for(view, step, payment, transfer, ReversedAmount::Part(amount))
+}
+
+#[derive(Clone, Copy)]
+struct Transfer<'a> {
+    reference: &'a SettlementReference,
+    kind: ReversalKind,
+    /// A clerk may have recorded it as the refund's settlement.
+    may_be_settled: bool,
+}
+
+fn decide_for<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: Payment,
+    transfer: Transfer<'_>,
+    stated: ReversedAmount,
+) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(payment) = find_payment(view, step, name)? else { return refused(Refusal::PaymentUnknown) };
+    let Transfer { reference, kind, .. } = transfer;
+    if payment.failure(reference).is_some() {
+        return refused(Refusal::TransferFailed);
+    }
     if let Some(decision) = repeated(&payment, step, reference, kind, stated) {
         return Ok(decision);
     }
@@ -46,7 +83,7 @@ pub(super) fn decide<V: LedgerView>(
     }
 
     let mut records = PaidRecords::of(view, payment)?;
-    let reversal = reverse(view, step, &mut records, reference, kind, amount)?;
+    let reversal = reverse(view, step, &mut records, transfer, amount)?;
     let outcome = outcome(&records.payment, reversal);
     Ok(Decision::done(step.place, outcome, records.into_changes()))
 }
@@ -56,22 +93,24 @@ fn reverse<V: LedgerView>(
     view: &V,
     step: Step,
     records: &mut PaidRecords,
-    reference: &SettlementReference,
-    kind: ReversalKind,
+    transfer: Transfer<'_>,
     amount: Rupiah,
 ) -> Result<Reversal, V::Error> {
+    let Transfer { reference, kind, .. } = transfer;
     assert!(amount > Rupiah::ZERO, "a reversal moves money");
     assert!(amount <= records.payment.amount, "a reversal does not exceed its payment");
     let before = records.balance();
 
     // 1. Pay the refund.
     let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
-    let (refund_part, settles_refund) = pay_refund(records, kind, amount, settlement);
+    let (refund_part, settles_refund) = pay_refund(records, transfer, amount, settlement);
     assert!(refund_part <= amount, "a refund is paid out of the reversal");
 
     // 2. Void the stamps that this and the earlier reversals have paid for.
     let withdrawn = before.reversed.plus(amount.minus(refund_part));
-    let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn)?;
+    // An order with valid stamps has a refund only for those that an undone reversal voided.
+    let refunded = records.refund.as_ref().map_or(Rupiah::ZERO, Refund::total);
+    let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn.plus(refunded))?;
 
     // 3. Charge the rest to the held money and the fee, and then to the loss.
     let after = Balance::with_withdrawn(&records.payment, withdrawn, records.valid_value(), records.refund.as_ref());
@@ -137,25 +176,30 @@ fn repeated(
 }
 
 /// Returns the part of `amount` that pays the refund, and whether that settles it.
-fn pay_refund(records: &mut PaidRecords, kind: ReversalKind, amount: Rupiah, settlement: Settlement) -> (Rupiah, bool) {
+fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah, settlement: Settlement) -> (Rupiah, bool) {
     let Some(refund) = &mut records.refund else { return (Rupiah::ZERO, false) };
     if refund.settled.is_some() {
         // A clerk who refunds at the gateway may settle before its notification arrives. A
         // chargeback is never that payout.
         let accounted = records.payment.reversed().minus(records.payment.withdrawn());
-        let unaccounted = if kind == ReversalKind::Refund { refund.total().minus(accounted) } else { Rupiah::ZERO };
+        let may_be_payout =
+            transfer.kind == ReversalKind::Refund && transfer.may_be_settled && !refund.payout.is_paid_by_link();
+        let unaccounted = if may_be_payout { refund.total().minus(accounted) } else { Rupiah::ZERO };
         return (amount.min(unaccounted), false);
     }
     let part = amount.min(refund.amount);
     let settles = part == refund.amount;
     if settles {
-        refund.settled = Some(settlement);
+        refund.settle(settlement);
         records.totals.count_settlement(refund);
     } else {
         refund.amount = refund.amount.minus(part);
         refund.returned = refund.returned.plus(part);
         assert!(refund.amount > Rupiah::ZERO, "a refund that stays due has an amount");
         records.totals.refunded = records.totals.refunded.plus(part);
+    }
+    if refund.payout.open_attempt().is_some_and(|attempt| attempt.reference.as_ref() == Some(transfer.reference)) {
+        refund.payout.end_attempt(AttemptState::Paid);
     }
     records.changes.push(Change::Refund(refund.clone()));
     (part, settles)

@@ -27,9 +27,11 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
         OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => return refused(Refusal::OrderVoided),
         OrderState::Voided { issue, place, .. } => {
             // Only a buyer's void can owe nothing.
-            let refund = view.refund(&issue.paid_by)?;
-            let (voided_for, refund) =
+            let refund = view.refund(&issue.paid_by)?.filter(|refund| refund.reason != RefundReason::ReversalUndone);
+            let (voided_for, total) =
                 refund.map_or((RefundReason::Void, Rupiah::ZERO), |refund| (refund.reason, refund.total()));
+            let failures = view.payment(&issue.paid_by)?.map(|payment| payment.failures).unwrap_or_default();
+            let refund = failures.iter().fold(total, |rest, failure| rest.minus(failure.newly_owed));
             if voided_for != reason {
                 return refused(Refusal::OrderVoided);
             }
@@ -66,19 +68,15 @@ pub(super) fn void<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
     let payment = payment_of(view, &order, &issue)?;
-    let before = Balance::of(&payment, order.value_of(order.valid_stamps()), None);
+    // An undone reversal leaves a refund for some of the stamps.
+    let earlier = view.refund(&payment.name)?;
+    let before = Balance::of(&payment, order.value_of(order.valid_stamps()), earlier.as_ref());
     let share = if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
     assert!(reason != RefundReason::Void || share <= order.amount, "a buyer's void refunds at most the price");
-    let amount = share.minus(payment.withdrawn());
-    let refund = Refund {
-        payment: issue.paid_by.clone(),
-        order: order.id,
-        amount,
-        reason,
-        due: step.place,
-        due_at: step.now,
-        settled: None,
-        returned: Rupiah::ZERO,
+    let amount = share.minus(payment.withdrawn()).minus(earlier.as_ref().map_or(Rupiah::ZERO, Refund::total));
+    let refund = match &earlier {
+        None => Refund::new(&payment, reason, amount, step.place, step.now),
+        Some(earlier) => raised(step, &payment, earlier, reason, amount),
     };
     let after = Balance::of(&payment, Rupiah::ZERO, Some(&refund));
     totals.count_balance(before, after);
@@ -92,11 +90,19 @@ pub(super) fn void<V: LedgerView>(
         changes.push(Change::Payment(Payment { lost: after.lost, ..payment }));
     }
     if amount > Rupiah::ZERO {
-        totals.count_refund(&refund);
+        totals.count_revised_refund(earlier.as_ref(), &refund);
         changes.push(Change::Refund(refund));
     }
     changes.push(Change::Totals(totals));
     Ok(Decision::done(step.place, Outcome::OrderVoided { refund: amount }, changes))
+}
+
+/// Returns `refund` with `amount` more due.
+fn raised(step: Step, payment: &Payment, refund: &Refund, reason: RefundReason, amount: Rupiah) -> Refund {
+    let due_at = if refund.settled.is_some() { step.now } else { refund.due_at };
+    let mut raised = Refund { reason, due_at, ..refund.clone() };
+    raised.reopen(refund.owed().plus(amount), refund.total().minus(refund.owed()), refund.payouts_by_hand(payment), step.place);
+    raised
 }
 
 /// Returns the payment that issued `order`. If its record is missing, the order's own facts stand
@@ -113,5 +119,8 @@ fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<P
         aliases: Vec::new(),
         reversals: Vec::new(),
         lost: Rupiah::ZERO,
+        method: None,
+        disputes: Vec::new(),
+        failures: Vec::new(),
     }))
 }

@@ -1,8 +1,8 @@
-//! Payment invariant: a payment is recorded once and only gains reversals, so every retry gets the
+//! Payment invariant: a payment is recorded once and only gains transfers, so every retry gets the
 //! same outcome. Its refund, if any, is a separate record.
 
 use super::Violation;
-use crate::domain::payment::Payment;
+use crate::domain::payment::{Payment, Reversal};
 
 /// Checks one payment between two states of the ledger, however far apart, if it was not
 /// corrected between them.
@@ -12,18 +12,29 @@ use crate::domain::payment::Payment;
 pub fn payment_never_changed(before: Option<&Payment>, after: Option<&Payment>) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
-        Some(after) if after.reversals.starts_with(&before.reversals) && is_same_but_for_reversals(before, after) => {
-            return Ok(());
-        }
+        Some(after) if keeps_transfers(before, after) && is_same_but_for_transfers(before, after) => return Ok(()),
         Some(_) => "was rewritten",
         None => "vanished",
     };
     Err(Violation::PaymentChanged { payment: before.name.clone(), changed })
 }
 
-fn is_same_but_for_reversals(before: &Payment, after: &Payment) -> bool {
-    let lost = if after.reversals.is_empty() { after.lost } else { before.lost };
-    *before == Payment { reversals: before.reversals.clone(), lost, ..after.clone() }
+/// A failed transfer moves its reversal aside, and may change what the others paid of the refund.
+fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
+    let is_kept = |old: &Reversal| {
+        let mut all = after.reversals.iter().chain(after.undone_reversals());
+        all.any(|new| new.refund_part >= old.refund_part && *old == Reversal { refund_part: old.refund_part, ..new.clone() })
+    };
+    let has_failed = after.failures.len() > before.failures.len();
+    after.failures.starts_with(&before.failures)
+        && after.disputes.starts_with(&before.disputes)
+        && if has_failed { before.reversals.iter().all(is_kept) } else { after.reversals.starts_with(&before.reversals) }
+}
+
+fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {
+    let lost = if after.reversals.is_empty() && after.failures.is_empty() { after.lost } else { before.lost };
+    let (reversals, disputes, failures) = (before.reversals.clone(), before.disputes.clone(), before.failures.clone());
+    *before == Payment { reversals, lost, disputes, failures, ..after.clone() }
 }
 
 #[cfg(test)]

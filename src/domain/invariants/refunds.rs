@@ -1,5 +1,6 @@
 //! Refund and policy invariants. Every payment has either the stamps of an issued order or a
-//! refund, never both, and neither only if it was reversed. A refund changes only by being paid.
+//! refund, and neither only if it was reversed. It has both only after a reversal was undone. A
+//! refund changes only by being paid, or by a failed transfer.
 
 use super::findings::Predicate;
 use super::money::idr;
@@ -37,8 +38,10 @@ fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, ord
         OrderState::Voided { place, .. } => Some(place),
         _ => None,
     });
+    let is_undone = payment.undone_reversals().next().is_some();
     match (&payment.outcome, refund, voided) {
         (_, Some(refund), _) if refund.order != payment.order => Some("has a refund for another order"),
+        (PaymentOutcome::Applied(_), _, _) if is_undone => undone_conflict(policies, payment, refund, order?, voided),
         (PaymentOutcome::Applied(_), None, None) => None,
         (PaymentOutcome::Applied(_), None, Some(void)) => {
             let is_by_reversal = payment.reversals.iter().any(|reversal| reversal.place == void);
@@ -62,6 +65,29 @@ fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, ord
     }
 }
 
+/// After a reversal is undone, the buyer has or is owed the value of every stamp that it voided, and
+/// is owed nothing that would be a loss.
+fn undone_conflict(
+    policies: &[Policy],
+    payment: &Payment,
+    refund: Option<&Refund>,
+    order: &Order,
+    voided: Option<Place>,
+) -> Option<&'static str> {
+    let back = refund.map_or(0, |refund| idr(refund.total())) + idr(payment.withdrawn());
+    let revoked = idr(order.value_of(order.revoked_stamps()));
+    let reason = refund.map(|refund| refund.reason).filter(|reason| *reason == RefundReason::SellerFault);
+    let share = voided.map_or(0, |void| share_of_void(policies, payment, reason.unwrap_or(RefundReason::Void), void));
+    let is_due = refund.is_some_and(|refund| refund.settled.is_none());
+    if back < revoked.max(share) {
+        Some("has void stamps whose money is neither returned nor owed")
+    } else if is_due && back + idr(order.value_of(order.valid_stamps())) > idr(payment.amount) {
+        Some("has a refund due for stamps that are valid")
+    } else {
+        None
+    }
+}
+
 /// Recomputes the refund under the policy in force at the void.
 fn void_conflict(policies: &[Policy], payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
     (idr(refund.total()) != owed_by_void(policies, payment, refund.reason, void))
@@ -78,10 +104,14 @@ pub(super) fn check_void_window(policies: &[Policy], payment: &Payment, refund: 
         .then(|| Violation::RefundMisplaced { payment: payment.name.clone(), conflict: "was voided after its window closed" })
 }
 
+fn share_of_void(policies: &[Policy], payment: &Payment, reason: RefundReason, void: Place) -> u128 {
+    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(policies, void).void_refund_percent().get());
+    if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) }
+}
+
 /// The share of the payment that a void refunds, less what was reversed before it.
 fn owed_by_void(policies: &[Policy], payment: &Payment, reason: RefundReason, void: Place) -> u128 {
-    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(policies, void).void_refund_percent().get());
-    let share = if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) };
+    let share = share_of_void(policies, payment, reason, void);
     let earlier = payment.reversals.iter().filter(|reversal| reversal.place <= void);
     share.saturating_sub(earlier.map(|reversal| idr(reversal.amount)).sum())
 }
@@ -127,10 +157,12 @@ pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> R
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
         None => "vanished",
-        Some(after) if after == before => return Ok(()),
+        Some(after) if *before == (Refund { payout: before.payout.clone(), ..after.clone() }) => return Ok(()),
+        Some(after) if after.payout.revisions > before.payout.revisions && after.total() >= before.total() => return Ok(()),
         Some(_) if before.settled.is_some() => "changed after it was settled",
         Some(after) if after.total() == before.total() && after.returned >= before.returned => {
-            if *before == (Refund { settled: None, amount: before.amount, returned: before.returned, ..after.clone() }) {
+            let (amount, returned, payout) = (before.amount, before.returned, before.payout.clone());
+            if *before == (Refund { settled: None, amount, returned, payout, ..after.clone() }) {
                 return Ok(());
             }
             "was rewritten"

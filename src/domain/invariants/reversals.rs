@@ -40,6 +40,7 @@ fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> O
     let (returned, paid_out) = refund.map_or((0, 0), |refund| {
         (idr(refund.returned), if refund.settled.is_some() { idr(refund.total()) } else { idr(refund.returned) })
     });
+    let by_hand: u128 = refund.iter().flat_map(|refund| &refund.payout.parts).map(|part| idr(part.amount)).sum();
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
     let withdrew_from_due =
         |due| payment.reversals.iter().any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount);
@@ -48,8 +49,10 @@ fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> O
         Some("was corrected, but is still recorded")
     } else if [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().any(|kind| sum_of(kind) > idr(payment.amount)) {
         Some("is reversed by more than its amount")
-    } else if !(returned..=paid_out).contains(&refund_parts) {
+    } else if !(returned.saturating_sub(by_hand)..=paid_out).contains(&refund_parts) || by_hand > paid_out {
         Some("has reversals that disagree with its refund")
+    } else if payment.failures.iter().any(|failure| payment.has_reversal(&failure.reference)) {
+        Some("has a reversal that is known to have failed")
     } else if is_due && refund.is_some_and(|refund| withdrew_from_due(refund.due)) {
         Some("is owed money that the gateway has returned")
     } else {
@@ -68,9 +71,16 @@ fn revocation_conflict(order: &Order, issuing: Option<&Payment>, correction: Opt
         let is_right = revoked == unused && idr(correction.loss) == (quantity - unused) * face_value;
         return (!is_right).then_some("has a corrected payment, but its unused stamps are not void or its used ones not lost");
     }
+    let issuing = issuing?;
+    if issuing.undone_reversals().next().is_some() {
+        let stamps: u128 =
+            issuing.reversals.iter().chain(issuing.undone_reversals()).map(|it| u128::from(it.stamps_voided)).sum();
+        let is_short = order.is_issued() && revoked < (idr(issuing.reversed()) / face_value).min(unused);
+        return (revoked != stamps || is_short).then_some("has not as many revoked stamps as its reversals paid for");
+    }
     // Reversals after a void have no stamps left to revoke.
     let voided = order.settled().filter(|_| !order.is_issued()).map(|(place, _)| place);
-    let reversals = issuing?.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
+    let reversals = issuing.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
     let (money, stamps) = reversals
         .fold((0, 0), |(money, stamps), reversal| (money + idr(reversal.amount), stamps + u128::from(reversal.stamps_voided)));
     (revoked != (money / face_value).min(unused) || revoked != stamps)

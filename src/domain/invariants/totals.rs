@@ -20,6 +20,8 @@ pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
 
 pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<Violation> {
     let idr = |sum: u128| sum.min(IDR_MAX);
+    // A settlement that bounced stays in both counts, and leaves no record to count it from.
+    let reopened = u128::from(kept.payouts.reopened);
     let fields = [
         ("orders_awaiting_payment", kept.orders_awaiting_payment, counted.orders[0]),
         ("orders_issued", kept.orders_issued, counted.orders[1]),
@@ -37,8 +39,8 @@ pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<
         ("payments.already_paid", kept.payments.already_paid, counted.payments[4]),
         ("payments.wrong_amount", kept.payments.wrong_amount, counted.payments[5]),
         ("payments.no_stock", kept.payments.no_stock, counted.payments[6]),
-        ("refunds", kept.refunds, counted.refunds),
-        ("refunds_settled", kept.refunds_settled, counted.refunds_settled),
+        ("refunds", kept.refunds, counted.refunds + reopened),
+        ("refunds_settled", kept.refunds_settled, counted.refunds_settled + reopened),
         ("reversals", kept.reversals, counted.reversals),
         ("corrections", kept.corrections, counted.corrections),
         ("received", kept.received.as_idr(), idr(money.received)),
@@ -80,7 +82,7 @@ pub(super) struct Counted {
 impl Counted {
     pub(super) fn add_payment(&mut self, payment: &Payment) {
         self.add_outcome(&payment.outcome);
-        self.reversals += payment.reversals.len() as u128;
+        self.reversals += (payment.reversals.len() + payment.undone_reversals().count()) as u128;
         self.latest = self.latest.max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
     }
 

@@ -8,6 +8,7 @@ use crate::domain::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
 };
 use crate::domain::order::Order;
+use crate::domain::payment::approval::Approval;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
 use crate::domain::refund::Refund;
@@ -35,6 +36,7 @@ macro_rules! forward_look_ups {
             refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
             alias(alias: &PaymentName) -> Option<PaymentId>;
             correction(entry: Place) -> Option<Correction>;
+            approval(payment: &PaymentName) -> Option<Approval>;
             next_unused(account: &AccountId, after: Option<Place>) -> Option<Order>;
             account_stamping(account: &AccountId, document: DocumentDigest) -> Option<Stamping>;
         }

@@ -11,6 +11,7 @@ use crate::domain::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
 };
 use crate::domain::order::Order;
+use crate::domain::payment::approval::Approval;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
 use crate::domain::refund::Refund;
@@ -28,6 +29,7 @@ pub struct MemoryLedger {
     policies: BTreeMap<u32, Policy>,
     totals: Option<Totals>,
     corrections: BTreeMap<Place, Correction>,
+    approvals: BTreeMap<PaymentName, Approval>,
     aliases: BTreeMap<PaymentName, PaymentId>,
     drills: BTreeMap<DrillId, Self>,
     /// Orders that wait for their payment.
@@ -61,6 +63,9 @@ impl MemoryLedger {
             Change::RefundRemoved(name) => self.remove_refund(&name),
             Change::Correction(correction) => {
                 self.corrections.insert(correction.entry, *correction);
+            }
+            Change::Approval(approval) => {
+                self.approvals.insert(approval.payment.clone(), *approval);
             }
             Change::Refund(refund) => self.absorb_refund(refund),
             Change::Stamping(stamping) => self.absorb_stamping(stamping),
@@ -205,9 +210,10 @@ impl MemoryLedger {
         let policies = self.policies.into_values().map(Change::Policy);
         let totals = self.totals.map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
+        let approvals = self.approvals.into_values().map(Box::new).map(Change::Approval);
         let of_drill = |(id, ledger): (DrillId, Self)| ledger.into_changes().into_iter().map(move |change| change.in_drill(id));
         let real = series.chain(orders).chain(payments).chain(refunds).chain(stampings).chain(policies).chain(totals);
-        real.chain(corrections).chain(self.drills.into_iter().flat_map(of_drill)).collect()
+        real.chain(corrections).chain(approvals).chain(self.drills.into_iter().flat_map(of_drill)).collect()
     }
 }
 
@@ -286,6 +292,10 @@ impl LedgerView for MemoryLedger {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, Infallible> {
         Ok(self.peek_correction(entry).cloned())
+    }
+
+    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, Infallible> {
+        Ok(self.approvals.get(payment).cloned())
     }
 
     fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, Infallible> {

@@ -18,6 +18,7 @@ pub use overlay::{Edit, Overlay};
 use super::drill::DrillId;
 use super::names::{AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use super::order::Order;
+use super::payment::approval::Approval;
 use super::payment::{Correction, Payment};
 use super::policy::Policy;
 use super::refund::Refund;
@@ -80,6 +81,12 @@ pub trait LedgerView {
     #[doc(hidden)]
     fn series_list(&self) -> Result<Vec<Series>, Self::Error> {
         Ok(self.first_series()?.into_iter().collect())
+    }
+
+    /// The latest approval under this name. The default is as for [`Self::series_list`].
+    #[doc(hidden)]
+    fn approval(&self, _payment: &PaymentName) -> Result<Option<Approval>, Self::Error> {
+        Ok(None)
     }
 
     /// The ledger of a drill, in the same state. The default is as for [`Self::alias`].

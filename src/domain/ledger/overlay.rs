@@ -16,6 +16,7 @@ use crate::domain::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
 };
 use crate::domain::order::Order;
+use crate::domain::payment::approval::Approval;
 use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
 use crate::domain::refund::Refund;
@@ -41,6 +42,7 @@ struct Tables {
     policies: RefCell<Table<u32, Policy>>,
     totals: RefCell<Table<(), Totals>>,
     corrections: RefCell<Table<Place, Correction>>,
+    approvals: RefCell<Table<PaymentName, Approval>>,
     /// The aliases that were given or freed here.
     aliases: BTreeMap<PaymentName, Option<PaymentId>>,
     /// The earliest stamping here of each account's documents.
@@ -134,6 +136,9 @@ impl Tables {
             Change::Correction(correction) => {
                 self.corrections.get_mut().put(correction.entry, *correction, |entry| base.correction(*entry))
             }
+            Change::Approval(approval) => {
+                self.approvals.get_mut().put(approval.payment.clone(), *approval, |name| base.approval(name))
+            }
             Change::Refund(refund) => self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name)),
             Change::Stamping(stamping) => {
                 if let Some(order) = self.orders.get_mut().get(&stamping.order, |id| base.order(*id))? {
@@ -168,6 +173,7 @@ impl Tables {
         self.policies.get_mut().take_edits(is_last_use, visit, Change::Policy);
         self.totals.get_mut().take_edits(is_last_use, visit, Change::Totals);
         self.corrections.get_mut().take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
+        self.approvals.get_mut().take_edits(is_last_use, visit, |approval| Change::Approval(Box::new(approval)));
     }
 }
 
@@ -273,6 +279,10 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, V::Error> {
         self.tables.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
+    }
+
+    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, V::Error> {
+        self.tables.approvals.borrow_mut().get(payment, |name| self.base.approval(name))
     }
 
     /// Scans every order in the batch, but only if the base has no unused stamp for the account.

@@ -41,7 +41,7 @@ impl Payment {
         // A request has room for one more id only as its exclusive one, which is recorded first.
         let exclusive_id = (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
         other_ids.truncate(limits::PAYMENT_OTHER_IDS_MAX);
-        PaymentDetails { fee: self.fee, other_ids, exclusive_id }
+        PaymentDetails { fee: self.fee, other_ids, exclusive_id, method: self.method }
     }
 }
 

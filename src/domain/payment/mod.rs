@@ -1,16 +1,31 @@
 //! Payments: their outcomes and refunds, and the reversals and corrections that undo them.
 
+pub(crate) mod approval;
 mod balance;
 mod correction;
+pub(crate) mod failure;
+pub(crate) mod key;
+pub(crate) mod method;
+pub(crate) mod obstacle;
+pub(crate) mod payout;
 #[doc(hidden)]
 pub mod refund;
+pub(crate) mod refund_command;
+pub(crate) mod refund_policy;
 mod reversal;
+mod settlement;
+pub(crate) mod status;
 
 pub use balance::Balance;
 pub use correction::{Correction, CorrectionReason, Undone};
 pub use reversal::{Reversal, ReversalKind, ReversedAmount, ReversedPayment};
 
-use super::names::{InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, checked_range};
+use failure::FailedTransfer;
+use method::PaymentMethod;
+
+use super::names::{
+    InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, SettlementReference, checked_range,
+};
 use super::series::SerialRange;
 use crate::limits;
 
@@ -27,13 +42,41 @@ pub struct Payment {
     pub fee: Rupiah,
     /// Further ids by which the gateway names this payment. Each names only this one.
     pub aliases: Vec<PaymentId>,
-    /// Oldest first.
+    /// Oldest first, without those that were undone.
     pub reversals: Vec<Reversal>,
     /// What the buyer has in stamps and returned money beyond `amount` ([`Balance::lost`]).
     pub lost: Rupiah,
+    /// `None` if its report named no method.
+    pub method: Option<PaymentMethod>,
+    /// The references of its disputes, open or not.
+    pub disputes: Vec<SettlementReference>,
+    /// Oldest first.
+    pub failures: Vec<FailedTransfer>,
 }
 
 impl Payment {
+    pub(crate) fn failure(&self, reference: &SettlementReference) -> Option<&FailedTransfer> {
+        self.failures.iter().find(|failure| failure.reference == *reference)
+    }
+
+    pub(crate) fn has_reversal(&self, reference: &SettlementReference) -> bool {
+        self.reversals.iter().any(|reversal| reversal.reference == *reference)
+    }
+
+    /// The reversals whose money came back, in the order in which it did.
+    pub(crate) fn undone_reversals(&self) -> impl Iterator<Item = &Reversal> {
+        self.failures.iter().filter_map(|failure| failure.reversal.as_ref())
+    }
+
+    /// The disputes that are neither lost, which is a reversal, nor won, which is a failed transfer.
+    pub(crate) fn open_disputes(&self) -> impl Iterator<Item = &SettlementReference> {
+        self.disputes.iter().filter(|dispute| !self.has_reversal(dispute) && self.failure(dispute).is_none())
+    }
+
+    pub(crate) fn is_disputed(&self) -> bool {
+        self.open_disputes().next().is_some()
+    }
+
     /// The sum of the reversals.
     #[must_use]
     pub fn reversed(&self) -> Rupiah {
@@ -61,6 +104,8 @@ pub struct PaymentDetails {
     pub other_ids: Vec<PaymentId>,
     /// An id that no other payment may have, such as that of the transaction that confirmed it.
     pub exclusive_id: Option<PaymentId>,
+    /// It needs feature level 2. A repeated report does not change it.
+    pub method: Option<PaymentMethod>,
 }
 
 impl PaymentDetails {

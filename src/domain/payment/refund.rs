@@ -3,8 +3,11 @@
 //! A payment that could not issue stamps is due in full, from the entry that recorded it. For a
 //! voided order, the share that is due is set by the policy in force at the void.
 
-use super::PaymentOutcome;
-use crate::domain::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
+use super::payout::{PaidPart, Payout};
+use super::{Payment, PaymentOutcome};
+use crate::domain::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah};
+
+pub use super::settlement::Settlement;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refund {
@@ -19,25 +22,55 @@ pub struct Refund {
     pub due_at: LedgerTime,
     /// None as long as it is due.
     pub settled: Option<Settlement>,
-    /// What partial reversals paid of it before. That is no longer part of `amount`.
+    /// What was paid of it before, such as by partial reversals. That is no longer part of `amount`.
     pub returned: Rupiah,
+    pub payout: Payout,
 }
 
 impl Refund {
+    pub(in crate::domain) fn new(
+        payment: &Payment,
+        reason: RefundReason,
+        amount: Rupiah,
+        due: Place,
+        due_at: LedgerTime,
+    ) -> Self {
+        let (order, payment) = (payment.order, payment.name.clone());
+        Self { payment, order, amount, reason, due, due_at, settled: None, returned: Rupiah::ZERO, payout: Payout::default() }
+    }
+
+    /// The amount that is due now.
+    pub(crate) const fn owed(&self) -> Rupiah {
+        if self.settled.is_some() { Rupiah::ZERO } else { self.amount }
+    }
+
+    /// An open attempt stays open: the gateway may still pay it, and the refund may fall due again.
+    pub(in crate::domain) fn settle(&mut self, settlement: Settlement) {
+        self.settled = Some(settlement);
+        self.payout.claim = None;
+    }
+
+    /// Makes `amount` due. A refund that was settled joins the end of the list, and keeps its age.
+    pub(in crate::domain) fn reopen(&mut self, amount: Rupiah, returned: Rupiah, parts: Vec<PaidPart>, place: Place) {
+        if self.settled.take().is_some() {
+            self.due = place;
+        }
+        (self.amount, self.returned, self.payout.parts) = (amount, returned, parts);
+        self.payout.revisions += 1;
+    }
+
+    /// The settlements that are not reversals of `payment`, oldest first.
+    pub(crate) fn payouts_by_hand(&self, payment: &Payment) -> Vec<PaidPart> {
+        let is_by_hand = |it: &Settlement| payment.reversals.iter().all(|reversal| reversal.place != it.place);
+        let last = self.settled.clone().filter(is_by_hand).map(|settlement| PaidPart { settlement, amount: self.amount });
+        self.payout.parts.iter().cloned().chain(last).collect()
+    }
+
     /// The amount that fell due.
     #[must_use]
     pub const fn total(&self) -> Rupiah {
         self.amount.plus(self.returned)
     }
-}
-
-/// The payout of a refund.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Settlement {
-    /// The payer's reference for the transfer.
-    pub reference: SettlementReference,
-    pub place: Place,
-    pub at: LedgerTime,
 }
 
 /// The cause of a refund: the payment's outcome, or a later void of its order.
@@ -54,11 +87,13 @@ pub enum RefundReason {
     Void,
     /// The payment issued stamps, and the seller voided them for its own fault.
     SellerFault,
+    /// A reversal voided stamps of the payment, and its money came back to the seller.
+    ReversalUndone,
 }
 
 impl RefundReason {
     /// In the order of the variants.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::OrderUnknown,
         Self::OrderCancelled,
         Self::OrderVoided,
@@ -67,6 +102,7 @@ impl RefundReason {
         Self::NoStock,
         Self::Void,
         Self::SellerFault,
+        Self::ReversalUndone,
     ];
 
     /// Stable: a label of metrics, and `REFUND_REASON_` of the wire.
@@ -81,6 +117,7 @@ impl RefundReason {
             Self::NoStock => "no_stock",
             Self::Void => "void",
             Self::SellerFault => "seller_fault",
+            Self::ReversalUndone => "reversal_undone",
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::access::{caller_from_proto, caller_to_proto};
 use super::correction::{request_from_proto, request_to_proto};
-use super::payment::{payment_ids, reversal_kind};
+use super::payment::{method, method_name, payment_ids, reversal_kind};
 use super::{checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes, payment_name, required};
 use crate::domain::series::SeriesTerms;
 use crate::domain::{
@@ -74,6 +74,7 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             Kind::SkipSerials(proto::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
         Command::Recovery(command) => Kind::Recovery(Box::new(super::recovery::command_to_proto(command))),
+        Command::Refund(command) => Kind::Refund(Box::new(super::refund_command::command_to_proto(command))),
         Command::Attributed(attributed) => {
             return proto::Command { caller: Some(caller_to_proto(&attributed.0)), ..command_to_proto(&attributed.1) };
         }
@@ -111,6 +112,7 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
         Kind::RecordPayment(command) => record_from_proto(command)
             .map(|(name, order, amount, details)| Command::record_payment(name, order, amount, details)),
         Kind::Recovery(command) => super::recovery::command_from_proto(command).map(Command::from),
+        Kind::Refund(command) => super::refund_command::command_from_proto(command).map(Command::from),
         Kind::ReversePayment(command) => reverse_from_proto(command),
         Kind::CorrectEntry(command) => {
             request_from_proto(command).map(|(payment, entry, reason)| Command::CorrectEntry { payment, entry, reason })
@@ -175,6 +177,7 @@ pub(super) fn record_to_proto(
         fee_idr: details.fee.as_idr(),
         other_ids: details.other_ids.iter().map(ToString::to_string).collect(),
         exclusive_id: details.exclusive_id.as_ref().map(ToString::to_string).unwrap_or_default(),
+        method: method_name(details.method).to_owned(),
     }
 }
 
@@ -189,6 +192,7 @@ pub(super) fn record_from_proto(
         fee: Rupiah::from_idr(command.fee_idr),
         other_ids: payment_ids(what, "other_ids", &command.other_ids)?,
         exclusive_id: checked(what, "exclusive_id", exclusive_id.transpose())?,
+        method: method(what, &command.method)?,
     };
     details.check(amount).map_err(|(field, limit)| corrupt(what, format_args!("{field} {limit}")))?;
     Ok((payment, order, amount, details))

@@ -22,10 +22,12 @@ mod correction;
 mod entry;
 mod fields;
 mod payment;
+mod payout;
 pub(crate) mod receipt;
 mod record;
 mod recovery;
 mod refund;
+mod refund_command;
 mod reply;
 mod stamping;
 mod totals;
@@ -40,6 +42,7 @@ pub(in crate::storage) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
 pub(in crate::storage) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
+pub(crate) use payout::{decode_approval, encode_approval};
 pub(in crate::storage) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series, meta_from_proto, meta_to_proto,

@@ -1,9 +1,13 @@
-//! Encoding of payments and their reversals.
+//! Encoding of payments and their reversals and failed transfers.
+
+use prost::Message as _;
 
 use super::command::paid_amount;
 use super::fields::Fields;
 use super::reply::{payment_outcome, write_payment_outcome};
 use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use crate::domain::payment::failure::FailedTransfer;
+use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah, SettlementReference};
 use crate::limits;
 use crate::proto::storage as proto;
@@ -30,6 +34,13 @@ pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) 
     payment.aliases.iter().for_each(|alias| record.bytes(12, alias.as_str()));
     payment.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
     record.number(14, payment.lost.as_idr());
+    record.bytes(15, method_name(payment.method));
+    // Messages merge by concatenation, and these rare fields come last.
+    if !(payment.disputes.is_empty() && payment.failures.is_empty()) {
+        let disputes = payment.disputes.iter().map(ToString::to_string).collect();
+        let failures = payment.failures.iter().map(failure_to_proto).collect();
+        bytes.extend(proto::PaymentRecord { disputes, failures, ..Default::default() }.encode_to_vec());
+    }
 }
 
 /// # Errors
@@ -52,6 +63,47 @@ pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
         aliases: payment_ids(what, "aliases", &record.aliases)?,
         reversals: record.reversals.iter().map(reversal_from_proto).collect::<Result<_, _>>()?,
         lost: Rupiah::from_idr(record.lost_idr),
+        method: method(what, &record.method)?,
+        disputes: record
+            .disputes
+            .iter()
+            .map(|it| checked(what, "disputes", SettlementReference::new(it)))
+            .collect::<Result<_, _>>()?,
+        failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
+    })
+}
+
+pub(super) fn method_name(method: Option<PaymentMethod>) -> &'static str {
+    method.map(PaymentMethod::name).unwrap_or_default()
+}
+
+pub(super) fn method(what: &str, name: &str) -> Result<Option<PaymentMethod>, StorageError> {
+    let unknown = || corrupt(what, format_args!("method {name:?} is unknown"));
+    (!name.is_empty()).then(|| PaymentMethod::named(name).ok_or_else(unknown)).transpose()
+}
+
+pub(super) fn failure_to_proto(failure: &FailedTransfer) -> proto::FailedTransfer {
+    proto::FailedTransfer {
+        reference: failure.reference.to_string(),
+        reversal: failure.reversal.as_ref().map(reversal_to_proto),
+        amount_idr: failure.amount.as_idr(),
+        made_due_idr: failure.made_due.as_idr(),
+        newly_owed_idr: failure.newly_owed.as_idr(),
+        place: Some(place_to_proto(failure.place)),
+        at_ms: failure.at.0,
+    }
+}
+
+pub(super) fn failure_from_proto(failure: &proto::FailedTransfer) -> Result<FailedTransfer, StorageError> {
+    let what = "failed transfer";
+    Ok(FailedTransfer {
+        reference: checked(what, "reference", SettlementReference::new(&failure.reference))?,
+        reversal: failure.reversal.as_ref().map(reversal_from_proto).transpose()?,
+        amount: Rupiah::from_idr(failure.amount_idr),
+        made_due: Rupiah::from_idr(failure.made_due_idr),
+        newly_owed: Rupiah::from_idr(failure.newly_owed_idr),
+        place: place(what, "place", failure.place)?,
+        at: LedgerTime(failure.at_ms),
     })
 }
 

@@ -54,7 +54,8 @@ impl LostSale {
             serials: order.serials()?,
             payment: order.issue()?.paid_by.clone(),
             amount: payment.map_or(order.amount, |payment| payment.amount),
-            details: payment.map(Payment::details).unwrap_or_default(),
+            // A receipt has no method. The gateway names it again when a refund is due.
+            details: PaymentDetails { method: None, ..payment.map(Payment::details).unwrap_or_default() },
         })
     }
 }
@@ -154,7 +155,7 @@ impl<'a> Reader<'a> {
         let exclusive_id = Some(self.name()?).filter(|name| !name.is_empty()).map(PaymentId::new).transpose().ok()?;
         let [count] = self.bytes()?;
         let other_ids = (0..count).map(|_| PaymentId::new(self.name()?).ok()).collect::<Option<_>>()?;
-        let details = PaymentDetails { fee, other_ids, exclusive_id };
+        let details = PaymentDetails { fee, other_ids, exclusive_id, method: None };
         details.check(amount).ok()?;
         Some(LostSale { order, account, serials, payment, amount, details })
     }
@@ -175,7 +176,12 @@ mod tests {
             serials: SerialRange { series: SeriesCode::new("A24").unwrap(), first, quantity: Quantity::new(2).unwrap() },
             payment: PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: id("p1") },
             amount: Rupiah::from_idr(22_500),
-            details: PaymentDetails { fee: Rupiah::from_idr(2_500), other_ids: vec![id("o1")], exclusive_id: Some(id("t1")) },
+            details: PaymentDetails {
+                fee: Rupiah::from_idr(2_500),
+                other_ids: vec![id("o1")],
+                exclusive_id: Some(id("t1")),
+                method: None,
+            },
         };
         let (document, series) = (DocumentDigest::from_bytes([9; 32]), SeriesCode::new("B24").unwrap());
         (sale, LostStamping { order, document, series, number, at: LedgerTime(1_725_498_000_000) })

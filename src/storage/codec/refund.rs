@@ -3,8 +3,9 @@
 use prost::Message;
 
 use super::command::{paid_amount, policy_terms};
-use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto};
-use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah, Settlement, SettlementReference};
+use super::payout::{payout_from_proto, payout_to_proto, settlement_from_proto, settlement_to_proto};
+use super::{corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto};
+use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah};
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
 
@@ -19,12 +20,8 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
         RefundReason::NoStock => proto::RefundReason::NoStock,
         RefundReason::Void => proto::RefundReason::Void,
         RefundReason::SellerFault => proto::RefundReason::SellerFault,
+        RefundReason::ReversalUndone => proto::RefundReason::ReversalUndone,
     };
-    let settled = refund.settled.as_ref().map(|settled| proto::Settlement {
-        reference: settled.reference.as_str().to_owned(),
-        place: Some(place_to_proto(settled.place)),
-        at_ms: settled.at.0,
-    });
     let record = proto::RefundRecord {
         gateway: refund.payment.gateway.as_str().to_owned(),
         payment_id: refund.payment.payment_id.as_str().to_owned(),
@@ -33,8 +30,9 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
         reason: reason.into(),
         due: Some(place_to_proto(refund.due)),
         due_at_ms: refund.due_at.0,
-        settled,
+        settled: refund.settled.as_ref().map(settlement_to_proto),
         returned_idr: refund.returned.as_idr(),
+        payout: payout_to_proto(&refund.payout),
     };
     record.encode_to_vec()
 }
@@ -55,14 +53,8 @@ pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
         proto::RefundReason::NoStock => RefundReason::NoStock,
         proto::RefundReason::Void => RefundReason::Void,
         proto::RefundReason::SellerFault => RefundReason::SellerFault,
+        proto::RefundReason::ReversalUndone => RefundReason::ReversalUndone,
     };
-    let settled = record.settled.map(|settled| {
-        Ok::<_, StorageError>(Settlement {
-            reference: checked(what, "settled.reference", SettlementReference::new(&settled.reference))?,
-            place: place(what, "settled.place", settled.place)?,
-            at: LedgerTime(settled.at_ms),
-        })
-    });
     Ok(Refund {
         payment: payment_name(what, &record.gateway, &record.payment_id)?,
         order: order_id(what, &record.order_id)?,
@@ -70,8 +62,9 @@ pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
         reason,
         due: place(what, "due", record.due)?,
         due_at: LedgerTime(record.due_at_ms),
-        settled: settled.transpose()?,
+        settled: record.settled.as_ref().map(|settled| settlement_from_proto(what, settled)).transpose()?,
         returned: Rupiah::from_idr(record.returned_idr),
+        payout: record.payout.as_ref().map(payout_from_proto).transpose()?.unwrap_or_default(),
     })
 }
 

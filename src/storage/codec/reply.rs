@@ -24,6 +24,7 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::PaymentReversed(reversed) => Kind::PaymentReversed(Box::new(reversed_to_proto(reversed))),
         Outcome::EntryCorrected(correction) => Kind::EntryCorrected(Box::new(correction_to_proto(correction))),
         Outcome::Recovery(outcome) => Kind::Recovery(Box::new(super::recovery::outcome_to_proto(outcome))),
+        Outcome::Refund(outcome) => Kind::Refund(Box::new(super::refund_command::outcome_to_proto(outcome))),
         Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
         Outcome::OrderVoided { refund } => Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() }),
         Outcome::DocumentStamped { series, number } => {
@@ -94,6 +95,7 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::PaymentReversed(reversed) => Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?)),
         Kind::EntryCorrected(correction) => Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?)),
         Kind::Recovery(outcome) => super::recovery::outcome_from_proto(outcome)?.into(),
+        Kind::Refund(outcome) => super::refund_command::outcome_from_proto(outcome)?.into(),
         Kind::OrderCancelled(_) => Outcome::OrderCancelled,
         Kind::OrderVoided(voided) => Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) },
         Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
@@ -184,7 +186,7 @@ pub(super) fn payment_outcome(
 }
 
 /// Fields that a `*_REUSED` refusal can name.
-const FIELDS: [&str; 18] = [
+const FIELDS: [&str; 19] = [
     "first_number",
     "capacity",
     "face_value_idr",
@@ -198,6 +200,7 @@ const FIELDS: [&str; 18] = [
     "reference",
     "void_refund_percent",
     "void_window_ms",
+    "terms",
     "floor",
     "fee_idr",
     "kind",

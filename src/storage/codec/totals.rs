@@ -44,6 +44,7 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
         reversals: totals.reversals,
         corrections: totals.corrections,
         recovery: super::recovery::state_to_proto(&totals.recovery),
+        payouts: super::payout::totals_to_proto(&totals.payouts),
     };
     record.encode_to_vec()
 }
@@ -99,6 +100,7 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         reversals: record.reversals,
         corrections: record.corrections,
         recovery: super::recovery::state_from_proto(record.recovery.as_ref())?,
+        payouts: record.payouts.as_ref().map(super::payout::totals_from_proto).transpose()?.unwrap_or_default(),
     })
 }
 

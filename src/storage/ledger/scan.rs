@@ -11,7 +11,8 @@ use super::source::{ReadSource, Records};
 use crate::domain::{Change, DrillId, LedgerView, Totals};
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
-    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
+    corrupt, decode_approval, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series,
+    decode_stamping,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -88,7 +89,7 @@ impl LedgerScan {
     }
 
     /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
-    /// series, orders, payments, refunds, stampings, policies, corrections.
+    /// series, orders, payments, refunds, stampings, policies, corrections, approvals.
     ///
     /// # Errors
     /// A record could not be read.
@@ -102,6 +103,7 @@ impl LedgerScan {
                 Some(&tag) if tag == Table::Stampings as u8 => Change::Stamping(decode_stamping(value)?),
                 Some(&tag) if tag == Table::Policies as u8 => Change::Policy(decode_policy(value)?),
                 Some(&tag) if tag == Table::Corrections as u8 => Change::Correction(Box::new(decode_correction(value)?)),
+                Some(&tag) if tag == Table::Approvals as u8 => Change::Approval(Box::new(decode_approval(value)?)),
                 _ => return Err(corrupt("ledger", "a key belongs to no table")),
             };
             Ok(visit(record))
@@ -173,8 +175,12 @@ fn for_each_digested(
     from: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<(), StorageError> {
-    if for_each_record(source, from, Table::Policies, &mut visit)?.is_continue() {
-        let _ended = for_each_record(source, Table::Corrections, Table::Corrections, visit)?;
+    for (from, through) in
+        [(from, Table::Policies), (Table::Corrections, Table::Corrections), (Table::Approvals, Table::Approvals)]
+    {
+        if for_each_record(source, from, through, &mut visit)?.is_break() {
+            break;
+        }
     }
     Ok(())
 }

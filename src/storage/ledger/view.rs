@@ -9,14 +9,15 @@ use rocksdb::DB;
 use super::source::{Layers, ReadSource, Records};
 use super::{RefundsDue, indexes};
 use crate::domain::ledger::DrillView;
+use crate::domain::payment::approval::Approval;
 use crate::domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
     Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::codec::{
-    corrupt, decode_correction, decode_meta, decode_order, decode_payment, decode_policy, decode_refund, decode_series,
-    decode_stamping, decode_totals,
+    corrupt, decode_approval, decode_correction, decode_meta, decode_order, decode_payment, decode_policy, decode_refund,
+    decode_series, decode_stamping, decode_totals,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -230,6 +231,10 @@ impl LedgerView for RocksView {
         correction(&self.records(), entry)
     }
 
+    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
+        approval(&self.records(), payment)
+    }
+
     fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
         indexes::next_unused(&self.records(), account, after)
     }
@@ -270,6 +275,10 @@ pub(super) fn alias(source: &Records<'_, impl ReadSource>, alias: &PaymentName) 
 
 pub(super) fn correction(source: &Records<'_, impl ReadSource>, entry: Place) -> Result<Option<Correction>, StorageError> {
     source.read(keys::correction(entry), decode_correction)
+}
+
+pub(super) fn approval(source: &Records<'_, impl ReadSource>, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
+    source.read(keys::approval(payment), decode_approval)
 }
 
 pub(super) fn stamping(

@@ -5,6 +5,7 @@ use super::source::{ReadSource, Records};
 use super::view::{self, Watermarks};
 use super::write_behind::WriteBehind;
 use crate::domain::ledger::DrillView;
+use crate::domain::payment::approval::Approval;
 use crate::domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
     Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
@@ -85,6 +86,10 @@ impl LedgerView for WriterView<'_> {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
         view::correction(&self.records, entry)
+    }
+
+    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
+        view::approval(&self.records, payment)
     }
 
     fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {

@@ -5,7 +5,8 @@
 //! and is recorded as a reversal.
 
 use super::{Draft, Step};
-use crate::domain::commands::{find_payment, policy_in_force, reverse_payment, settle_refund, void_order};
+use crate::domain::commands::refund::settle::settle;
+use crate::domain::commands::{find_payment, policy_in_force, reverse_payment, void_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
@@ -26,10 +27,16 @@ pub(super) fn decide<V: LedgerView>(
     let Some(payment) = find_payment(view, step, name)? else {
         return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
     };
-    let is_reversal = payment.reversals.iter().any(|reversal| reversal.reference == *reference);
-    let is_refund = view.refund(&payment.name)?.is_some_and(|refund| refund.settled.is_some() || refund.amount == amount);
+    if payment.failure(reference).is_some() {
+        return Ok(Decision::refused(step.place, Refusal::TransferFailed));
+    }
+    let is_reversal = payment.has_reversal(reference);
+    let is_refund = view.refund(&payment.name)?.is_some_and(|refund| {
+        let is_part = refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
+        refund.settled.is_some() || refund.amount == amount || is_part
+    });
     let mut decision = if is_refund && !is_reversal {
-        settle_refund::settle(view, step, &payment.name, amount, reference)?
+        settle(view, step, &payment.name, amount, reference)?
     } else if let Some(decision) = void_and_settle(view, step, &payment, amount, reference)?.filter(|_| !is_reversal) {
         decision
     } else {
@@ -60,8 +67,11 @@ fn void_and_settle<V: LedgerView>(
         let mut draft = Draft::new(view);
         let voided = void_order::void(view, step, order.clone(), issue.clone(), reason, policy)?;
         if draft.take(voided)? == (Outcome::OrderVoided { refund: amount }) {
-            let settled = settle_refund::settle(&draft.view, step, &payment.name, amount, reference)?;
-            draft.take(settled)?;
+            let settled = settle(&draft.view, step, &payment.name, amount, reference)?;
+            // More is due if the payment had a refund before.
+            if draft.take(settled)? != Outcome::RefundSettled {
+                continue;
+            }
             let outcome = RecoveryOutcome::VoidedAndSettled { order: order.id };
             return Ok(Some(Decision::done(step.place, outcome.into(), draft.changes)));
         }

@@ -10,6 +10,7 @@ use super::Step;
 use crate::domain::command::Command;
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::{LedgerView, Overlay};
+use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
 use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &RecoveryCommand) -> Result<Decision, V::Error> {
@@ -41,6 +42,11 @@ pub(super) fn refusal<V: LedgerView>(view: &V, command: &Command) -> Result<Opti
         | Command::StampDocument { .. }
         | Command::StampFromAccount { .. } => true,
         Command::SettleRefund { .. } => false,
+        Command::Refund(command) => match **command {
+            RefundCommand::Of(_, RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. }) => true,
+            RefundCommand::Of(..) => false,
+            RefundCommand::SetPolicy(_) => return Ok(None),
+        },
         Command::Recovery(command) => match **command {
             RecoveryCommand::ReapplyPayment { .. } => true,
             RecoveryCommand::RestoreSale(_)

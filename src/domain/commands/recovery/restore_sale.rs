@@ -13,6 +13,7 @@ use crate::domain::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber}
 use crate::domain::order::{Issue, Order, OrderState};
 use crate::domain::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
 use crate::domain::recovery::{LostSale, RecoveryOutcome, SaleEffects};
+use crate::domain::refund::Refund;
 use crate::domain::series::{SerialRange, Series};
 
 /// The reason of the correction with which a refund becomes stamps. It is stored.
@@ -150,7 +151,9 @@ pub(super) fn claim<V: LedgerView>(view: &V, series: &Series, serials: SerialRan
 /// Whether the payment issued nothing, and all of its money is still here.
 fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
     let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
-    Ok(is_unapplied && payment.reversals.is_empty() && view.refund(&payment.name)?.is_some_and(|it| it.settled.is_none()))
+    let is_untouched = payment.reversals.is_empty() && payment.undone_reversals().next().is_none();
+    let is_here = |it: Refund| it.settled.is_none() && it.payout.open_attempt().is_none() && it.payout.claim.is_none();
+    Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_here))
 }
 
 /// Whether the recorded amount is that of the sale. A statement may have given it without its fee,

@@ -1,0 +1,78 @@
+//! `Approve`, and the rule that a large manual entry needs another clerk's approval.
+//!
+//! The rule applies to an entry that would otherwise take effect, so a repeat still gets its first
+//! result and an invalid entry its own refusal.
+
+use super::done;
+use crate::domain::caller::{Caller, Role};
+use crate::domain::command::Command;
+use crate::domain::commands::{Step, find_payment};
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{PaymentName, Rupiah};
+use crate::domain::payment::approval::{Approval, ManualEntry};
+use crate::domain::payment::refund_command::RefundOutcome;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: Option<&Caller>,
+    payment: &PaymentName,
+    entry: &ManualEntry,
+) -> Result<Decision, V::Error> {
+    let Some(by) = caller.copied() else { return Ok(Decision::refused(step.place, Refusal::CallerUnknown)) };
+    let is_same = |known: &Approval| known.entry == *entry && known.by.name() == by.name() && known.is_valid_at(step.now);
+    if let Some(known) = view.approval(payment)?.filter(is_same) {
+        return Ok(Decision::replayed(known.place, done()));
+    }
+    let approval = Approval { payment: payment.clone(), entry: entry.clone(), by, place: step.place, at: step.now };
+    Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(approval))]))
+}
+
+/// Returns `decision`, which is that of `command`, unless it lacks an approval.
+pub(in crate::domain::commands) fn require<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: &Caller,
+    command: &Command,
+    decision: Decision,
+) -> Result<Decision, V::Error> {
+    if decision.changes.is_empty() || !matches!(caller.role, Role::Clerk | Role::Admin) {
+        return Ok(decision);
+    }
+    let Some((payment, entry)) = command.manual_entry() else { return Ok(decision) };
+    let Some(threshold) = view.totals()?.payouts.policy.second_clerk_above else { return Ok(decision) };
+    // The threshold itself needs no approval.
+    if amount_of(view, step, payment, &entry, &decision.reply.outcome)? <= threshold {
+        return Ok(decision);
+    }
+    let approves = |it: Approval| it.entry == entry && it.by.name() != caller.name() && it.is_valid_at(step.now);
+    let is_approved = view.approval(payment)?.is_some_and(approves);
+    Ok(if is_approved { decision } else { Decision::refused(step.place, Refusal::ApprovalRequired) })
+}
+
+fn amount_of<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    entry: &ManualEntry,
+    outcome: &Outcome,
+) -> Result<Rupiah, V::Error> {
+    Ok(match (entry, outcome) {
+        (ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. }, _) => *amount,
+        (_, Outcome::EntryCorrected(correction)) => correction.amount,
+        // The sum counts, or a large reversal could be entered in parts.
+        (_, Outcome::PaymentReversed(reversed)) => {
+            let before = view.payment(&reversed.payment)?.map_or(Rupiah::ZERO, |payment| payment.reversed());
+            before.plus(reversed.reversal.amount)
+        }
+        (ManualEntry::FailedTransfer { .. }, Outcome::Refund(outcome)) => match &**outcome {
+            RefundOutcome::TransferFailed(failed) => failed.failure.amount,
+            RefundOutcome::Done => Rupiah::ZERO,
+        },
+        _ => {
+            let refund = find_payment(view, step, name)?.map(|payment| view.refund(&payment.name)).transpose()?.flatten();
+            refund.map_or(Rupiah::ZERO, |refund| refund.amount)
+        }
+    })
+}

@@ -1,0 +1,70 @@
+//! A clerk's steps besides settling: `Claim`, `Unclaim`, `Retry` and `Abandon`.
+
+use super::Owed;
+use crate::domain::caller::Caller;
+use crate::domain::decision::{Decision, Refusal};
+use crate::domain::names::SettlementReference;
+use crate::domain::payment::obstacle::Obstacle;
+use crate::domain::payment::payout::{AttemptState, Claim, Payout};
+use crate::limits;
+
+impl Owed {
+    pub(super) fn claim(mut self, batch: &SettlementReference, caller: Option<&Caller>) -> Result<Decision, Refusal> {
+        self.check_waiting()?;
+        if let Some(claim) = &self.refund.payout.claim {
+            let is_repeat = claim.batch == *batch && claim.is_held_by(caller);
+            // A repeat tells the clerk to pay, so a hold that began since then refuses it.
+            return if is_repeat {
+                self.check_hold().map(|()| Self::replayed(claim.place))
+            } else {
+                Err(Refusal::RefundClaimed)
+            };
+        }
+        self.check_hold()?;
+        let claim = Claim { batch: batch.clone(), clerk: caller.copied(), place: self.step.place, at: self.step.now };
+        self.refund.payout.claim = Some(claim);
+        Ok(self.commit())
+    }
+
+    /// Any clerk may end a claim, because its holder may be away.
+    pub(super) fn unclaim(mut self, batch: &SettlementReference) -> Decision {
+        match self.refund.payout.claim.take_if(|claim| claim.batch == *batch) {
+            Some(_) => self.commit(),
+            None => Self::replayed(self.step.place),
+        }
+    }
+
+    pub(super) fn retry(mut self) -> Result<Decision, Refusal> {
+        self.check_waiting()?;
+        if self.refund.payout.claim.is_some() {
+            return Err(Refusal::RefundClaimed);
+        }
+        let retried = Payout { obstacle: None, failures: 0, is_released: true, ..self.refund.payout.clone() };
+        if retried == self.refund.payout {
+            return Ok(Self::replayed(self.step.place));
+        }
+        self.refund.payout = retried;
+        Ok(self.commit())
+    }
+
+    /// The attempt still counts against the cap, because only the clerk says that it paid nothing.
+    pub(super) fn abandon(mut self, number: u32) -> Result<Decision, Refusal> {
+        if self.refund.payout.attempt.as_ref().is_some_and(|it| (it.number, it.state) == (number, AttemptState::Abandoned)) {
+            return Ok(Self::replayed(self.step.place));
+        }
+        let attempt = self.open_attempt(number)?;
+        if self.step.now.0 < attempt.sent_at.0.saturating_add(limits::ABANDON_AFTER_MS) {
+            return Err(Refusal::AttemptOpen);
+        }
+        self.refund.payout.end_attempt(AttemptState::Abandoned);
+        self.refund.payout.obstacle = Some(Obstacle::Abandoned);
+        Ok(self.commit())
+    }
+
+    fn check_waiting(&self) -> Result<(), Refusal> {
+        if self.refund.settled.is_some() {
+            return Err(Refusal::RefundUnknown);
+        }
+        self.refund.payout.open_attempt().map_or(Ok(()), |_| Err(Refusal::AttemptOpen))
+    }
+}

@@ -1,0 +1,149 @@
+//! `FailTransfer` and `OpenDispute`: money that was, or may be, taken for the buyer stays with the
+//! seller after all.
+//!
+//! What the transfer had paid of a refund is due again. Stamps that it voided stay void, so their
+//! value falls due too. What it had turned into a loss, or taken from the held money or the fee, is
+//! the seller's again. A reference that names no transfer is only remembered.
+
+use super::done;
+use crate::domain::commands::Step;
+use crate::domain::commands::paid_records::PaidRecords;
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{Rupiah, SettlementReference};
+use crate::domain::order::OrderState;
+use crate::domain::payment::Payment;
+use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
+use crate::domain::payment::payout::PaidPart;
+use crate::domain::payment::refund_command::RefundOutcome;
+use crate::domain::policy::PolicyTerms;
+use crate::domain::refund::{Refund, RefundReason, Settlement};
+use crate::limits;
+
+pub(super) fn open_dispute(step: Step, mut payment: Payment, reference: &SettlementReference) -> Decision {
+    // The notification of its end may have come first.
+    if payment.disputes.contains(reference) || payment.has_reversal(reference) || payment.failure(reference).is_some() {
+        return Decision::replayed(step.place, done());
+    }
+    if payment.disputes.len() >= limits::DISPUTES_MAX {
+        return Decision::refused(step.place, Refusal::TransfersFull);
+    }
+    payment.disputes.push(reference.clone());
+    Decision::done(step.place, done(), vec![Change::Payment(payment)])
+}
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    mut records: PaidRecords,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    if let Some(known) = records.payment.failure(reference) {
+        return Ok(Decision::replayed(known.place, outcome(&records.payment, known.clone())));
+    }
+    if records.payment.failures.len() >= limits::FAILED_TRANSFERS_MAX {
+        return Ok(Decision::refused(step.place, Refusal::TransfersFull));
+    }
+    let before = records.balance();
+    let failure = undo(view, step, &mut records, reference)?;
+    let after = records.balance();
+    records.payment.lost = after.lost;
+    records.totals.count_balance(before, after);
+    records.payment.failures.push(failure.clone());
+    records.changes.push(Change::Payment(records.payment.clone()));
+    Ok(Decision::done(step.place, outcome(&records.payment, failure), records.into_changes()))
+}
+
+fn outcome(payment: &Payment, failure: FailedTransfer) -> Outcome {
+    RefundOutcome::TransferFailed(FailedTransferOf { payment: payment.name.clone(), order: payment.order, failure }).into()
+}
+
+/// Removes the reversal and the settlement that have this reference, and works out what is due.
+fn undo<V: LedgerView>(
+    view: &V,
+    step: Step,
+    records: &mut PaidRecords,
+    reference: &SettlementReference,
+) -> Result<FailedTransfer, V::Error> {
+    let old = records.refund.clone();
+    let mut by_hand = old.as_ref().map_or_else(Vec::new, |refund| refund.payouts_by_hand(&records.payment));
+    let settlement = take(&mut by_hand, |part| part.settlement.reference == *reference);
+    let reversal = take(&mut records.payment.reversals, |reversal| reversal.reference == *reference);
+    let unrecorded = FailedTransfer::unrecorded(reference.clone(), step.place, step.now);
+    let Some(amount) = reversal.as_ref().map(|it| it.amount).max(settlement.as_ref().map(|it| it.amount)) else {
+        return Ok(unrecorded);
+    };
+
+    // 1. What is still paid. A reversal that follows a settlement counts as that same payout, so
+    // it keeps the refund paid if the settlement fails, and takes the settlement with it otherwise.
+    let (total, due_before) = old.as_ref().map_or((Rupiah::ZERO, Rupiah::ZERO), |refund| (refund.total(), refund.owed()));
+    let refund_part = reversal.as_ref().map_or(Rupiah::ZERO, |it| it.refund_part);
+    let gone = refund_part.max(settlement.map_or(Rupiah::ZERO, |it| it.amount));
+    let by_reversals = records.payment.reversed().minus(records.payment.withdrawn());
+    let paid = total.minus(due_before).minus(gone).max(by_reversals);
+    let dropped = trim(&mut by_hand, paid);
+    records.payment.failures.extend(dropped.into_iter().map(|it| FailedTransfer::unrecorded(it, step.place, step.now)));
+
+    // 2. What is owed for void stamps, as far as the money that came back pays for it.
+    let (entitled, withdrawn) = (entitlement(view, records)?, records.payment.withdrawn());
+    let came_back = reversal.as_ref().map_or(Rupiah::ZERO, |it| it.amount.minus(it.refund_part));
+    let newly_owed = entitled.minus(withdrawn).minus(total).min(came_back);
+
+    // 3. Money that other reversals took beyond the entitlement pays the refund first.
+    let unpaid = total.plus(newly_owed).minus(paid);
+    let covered = pay_from_reversals(&mut records.payment, withdrawn.plus(total).minus(entitled).min(unpaid));
+    let due = unpaid.minus(covered);
+
+    let is_payout = gone > Rupiah::ZERO;
+    if is_payout || due > due_before {
+        let mut refund =
+            old.unwrap_or_else(|| Refund::new(&records.payment, RefundReason::ReversalUndone, due, step.place, step.now));
+        if due > Rupiah::ZERO {
+            refund.reopen(due, paid.plus(covered), by_hand, step.place);
+            refund.payout.note_bounce(reference, is_payout);
+        } else if let Some(last) = records.payment.reversals.last() {
+            refund.settled = Some(Settlement { reference: last.reference.clone(), place: last.place, at: last.at });
+            (refund.payout.parts, refund.payout.revisions) = (by_hand, refund.payout.revisions + 1);
+        }
+        records.replace_refund(refund);
+    }
+    Ok(FailedTransfer { reversal, amount, made_due: due.minus(due_before), newly_owed, ..unrecorded })
+}
+
+fn take<T>(items: &mut Vec<T>, is_it: impl Fn(&T) -> bool) -> Option<T> {
+    items.iter().position(is_it).map(|index| items.remove(index))
+}
+
+/// Reduces the payouts, last first, to a sum of at most `paid`. Returns those that are gone.
+fn trim(parts: &mut Vec<PaidPart>, paid: Rupiah) -> Vec<SettlementReference> {
+    let mut left = paid;
+    for part in parts.iter_mut() {
+        part.amount = part.amount.min(left);
+        left = left.minus(part.amount);
+    }
+    parts.extract_if(.., |part| part.amount == Rupiah::ZERO).map(|part| part.settlement.reference).collect()
+}
+
+/// Counts up to `amount` of what the reversals withdrew as paid refund. Returns how much it found.
+fn pay_from_reversals(payment: &mut Payment, amount: Rupiah) -> Rupiah {
+    let mut left = amount;
+    for reversal in payment.reversals.iter_mut().rev() {
+        let part = left.min(reversal.amount.minus(reversal.refund_part));
+        (reversal.refund_part, left) = (reversal.refund_part.plus(part), left.minus(part));
+    }
+    amount.minus(left)
+}
+
+/// The most that the buyer should get back in all, given what became of the stamps.
+fn entitlement<V: LedgerView>(view: &V, records: &PaidRecords) -> Result<Rupiah, V::Error> {
+    let whole = records.payment.amount;
+    let Some(order) = &records.order else { return Ok(whole) };
+    let revoked = order.value_of(order.revoked_stamps());
+    let OrderState::Voided { place, .. } = order.state else { return Ok(revoked) };
+    if revoked == order.amount || records.refund.as_ref().is_some_and(|refund| refund.reason == RefundReason::SellerFault) {
+        return Ok(whole);
+    }
+    let mut versions = (1..=records.totals.policy_version).rev();
+    let at_void = versions.find_map(|version| view.policy(version).map(|it| it.filter(|it| it.set < place)).transpose());
+    Ok(at_void.transpose()?.map_or(PolicyTerms::INITIAL, |policy| policy.terms).refund_of(order.amount).max(revoked))
+}

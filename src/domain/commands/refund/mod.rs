@@ -1,0 +1,112 @@
+//! Commands that pay a refund, by hand or through a gateway, and that undo a transfer.
+
+pub(super) mod approval;
+mod attempt;
+mod clerk;
+mod fail_transfer;
+mod record_payout;
+pub(super) mod settle;
+
+use super::paid_records::PaidRecords;
+use super::{Step, find_payment};
+use crate::domain::caller::Caller;
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::Place;
+use crate::domain::payment::Payment;
+use crate::domain::payment::refund_command::{RefundCommand, RefundOutcome, RefundStep};
+use crate::domain::payment::refund_policy::RefundPolicy;
+use crate::domain::payment::status::RefundContext;
+use crate::domain::refund::Refund;
+use crate::domain::totals::Totals;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: Option<&Caller>,
+    command: &RefundCommand,
+) -> Result<Decision, V::Error> {
+    let (name, action) = match command {
+        RefundCommand::SetPolicy(policy) => return Ok(set_policy(view.totals()?, step, caller, *policy)),
+        RefundCommand::Of(name, RefundStep::Approve(entry)) => return approval::decide(view, step, caller, name, entry),
+        RefundCommand::Of(name, action) => (name, action),
+    };
+    let Some(payment) = find_payment(view, step, name)? else {
+        return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
+    };
+    match action {
+        RefundStep::OpenDispute { reference } => return Ok(fail_transfer::open_dispute(step, payment, reference)),
+        RefundStep::FailTransfer { reference } => {
+            return fail_transfer::decide(view, step, PaidRecords::of(view, payment)?, reference);
+        }
+        RefundStep::RecordPayout { number, paid, reference } => {
+            return record_payout::decide(view, step, payment, *number, *paid, reference);
+        }
+        _ => {}
+    }
+    let Some(refund) = view.refund(&payment.name)? else { return Ok(Decision::refused(step.place, Refusal::RefundUnknown)) };
+    let owed = Owed { step, payment, refund, totals: view.totals()? };
+    let decided = match action {
+        RefundStep::Claim { batch } => owed.claim(batch, caller),
+        RefundStep::Unclaim { batch } => Ok(owed.unclaim(batch)),
+        RefundStep::Retry => owed.retry(),
+        RefundStep::Abandon { number } => owed.abandon(*number),
+        RefundStep::Defer { attempts, obstacle } => owed.defer(*attempts, *obstacle),
+        RefundStep::Start { number, channel, amount } => owed.start(*number, *channel, *amount),
+        RefundStep::Resend { number, sends } => owed.resend(*number, *sends),
+        RefundStep::Accept { number, channel, amount, reference } => owed.accept(*number, *channel, *amount, reference),
+        RefundStep::Fail { number, sends, obstacle, reference } => owed.fail(*number, *sends, *obstacle, reference.as_ref()),
+        RefundStep::Approve(_)
+        | RefundStep::OpenDispute { .. }
+        | RefundStep::FailTransfer { .. }
+        | RefundStep::RecordPayout { .. } => unreachable!("decided above"),
+    };
+    Ok(decided.unwrap_or_else(|refusal| Decision::refused(step.place, refusal)))
+}
+
+fn done() -> Outcome {
+    RefundOutcome::Done.into()
+}
+
+/// Only the policy in force is kept, so an older version is refused even if it is a repeat.
+fn set_policy(mut totals: Totals, step: Step, caller: Option<&Caller>, policy: RefundPolicy) -> Decision {
+    let refused = |refusal| Decision::refused(step.place, refusal);
+    let in_force = totals.payouts.policy;
+    if policy == in_force {
+        return Decision::replayed(step.place, done());
+    }
+    if policy.version <= in_force.version {
+        return refused(Refusal::PolicyVersionReused { field: "terms" });
+    }
+    if policy.version - 1 != in_force.version {
+        return refused(Refusal::PolicyVersionSkipped);
+    }
+    if policy.second_clerk_above.is_some() && caller.is_none() {
+        return refused(Refusal::CallerUnknown);
+    }
+    totals.payouts.policy = policy;
+    Decision::done(step.place, done(), vec![Change::Totals(totals)])
+}
+
+/// A refund and the records that its payout depends on.
+struct Owed {
+    step: Step,
+    payment: Payment,
+    refund: Refund,
+    totals: Totals,
+}
+
+impl Owed {
+    fn context(&self) -> RefundContext {
+        self.totals.refund_context(self.step.now)
+    }
+
+    fn replayed(original: Place) -> Decision {
+        Decision::replayed(original, done())
+    }
+
+    /// Stores the refund and the totals.
+    fn commit(self) -> Decision {
+        Decision::done(self.step.place, done(), vec![Change::Refund(self.refund), Change::Totals(self.totals)])
+    }
+}

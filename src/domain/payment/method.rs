@@ -1,0 +1,106 @@
+//! Payment methods, and what the gateways' documents say about refunding each by API.
+//!
+//! No ledger rule reads the table, so it can follow the gateways without a new feature level. The
+//! gateway has the last word: a refund that it rejects waits for a destination or a clerk.
+
+use crate::domain::names::{Gateway, LedgerTime};
+
+/// How a buyer paid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PaymentMethod {
+    /// Any bank transfer to a virtual account, also a bill payment.
+    VirtualAccount,
+    /// Cash at a shop, such as Alfamart or Indomaret.
+    RetailOutlet,
+    Qris,
+    Gopay,
+    Shopeepay,
+    Dana,
+    Ovo,
+    Linkaja,
+    Astrapay,
+    Card,
+    Kredivo,
+    Akulaku,
+    /// The gateway named a method that is none of these.
+    Other,
+}
+
+/// What a gateway's refund API does for one method.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RefundSupport {
+    Never,
+    WholeOnly,
+    /// It refunds any part, or its documents do not say.
+    AnyPart,
+}
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+impl PaymentMethod {
+    /// In the order of the variants.
+    pub const ALL: [Self; 13] = [
+        Self::VirtualAccount,
+        Self::RetailOutlet,
+        Self::Qris,
+        Self::Gopay,
+        Self::Shopeepay,
+        Self::Dana,
+        Self::Ovo,
+        Self::Linkaja,
+        Self::Astrapay,
+        Self::Card,
+        Self::Kredivo,
+        Self::Akulaku,
+        Self::Other,
+    ];
+
+    /// Stable: it is stored, and is a label of metrics and a value on the wire.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::VirtualAccount => "virtual_account",
+            Self::RetailOutlet => "retail_outlet",
+            Self::Qris => "qris",
+            Self::Gopay => "gopay",
+            Self::Shopeepay => "shopeepay",
+            Self::Dana => "dana",
+            Self::Ovo => "ovo",
+            Self::Linkaja => "linkaja",
+            Self::Astrapay => "astrapay",
+            Self::Card => "card",
+            Self::Kredivo => "kredivo",
+            Self::Akulaku => "akulaku",
+            Self::Other => "other",
+        }
+    }
+
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|method| method.name() == name)
+    }
+
+    #[must_use]
+    pub fn refund_support(self, gateway: &Gateway) -> RefundSupport {
+        match (self, gateway.as_str()) {
+            (Self::VirtualAccount | Self::RetailOutlet, _) | (Self::Astrapay, "xendit") => RefundSupport::Never,
+            (Self::Shopeepay | Self::Ovo, "midtrans") | (Self::Linkaja | Self::Kredivo, "xendit") => RefundSupport::WholeOnly,
+            _ => RefundSupport::AnyPart,
+        }
+    }
+
+    /// The end of the time in which the gateway refunds a payment of `paid_at` by API. Where that
+    /// depends on the payer's app, it is the earliest end.
+    #[must_use]
+    pub fn refund_deadline(self, gateway: &Gateway, paid_at: LedgerTime) -> Option<LedgerTime> {
+        let days = match (self, gateway.as_str()) {
+            (Self::Qris, "midtrans" | "xendit") | (Self::Ovo, "midtrans") => 7,
+            (Self::Kredivo, "midtrans" | "xendit") | (Self::Ovo, "xendit") => 14,
+            (Self::Dana | Self::Linkaja, "xendit") => 30,
+            (Self::Gopay, "midtrans" | "xendit") | (Self::Dana, "midtrans") => 45,
+            (Self::Shopeepay, "midtrans" | "xendit") | (Self::Card, "xendit") => 365,
+            _ => return None,
+        };
+        Some(LedgerTime(paid_at.0.saturating_add(days * DAY_MS)))
+    }
+}
