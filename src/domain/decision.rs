@@ -220,11 +220,11 @@ refusals! {
     NoReplacement "NO_REPLACEMENT" TEMPORARY
         "the stamp was sold before a restore and needs a new serial, but no series of its face value has one: open a series";
     AttemptStale "ATTEMPT_STALE" TEMPORARY "the refund or its attempt has changed meanwhile: read it again";
-    RecoveryOpen "RECOVERY_OPEN" TEMPORARY
-        "the history that a restore lost may have used or paid this: it is held until `stampede recover finish`";
     AttemptOpen "ATTEMPT_OPEN" TEMPORARY
         "a gateway may be paying this refund: wait for the attempt to end, or abandon it ten minutes after its last request";
     RefundClaimed "REFUND_CLAIMED" TEMPORARY "another clerk or batch is paying this refund: ask the clerk, or end the claim";
+    RecoveryOpen "RECOVERY_OPEN" TEMPORARY
+        "the history that a restore lost may have used or paid this: it is held until `stampede recover finish`";
     PaymentDisputed "PAYMENT_DISPUTED" TEMPORARY "the refund is held until the dispute of its payment is won or lost";
     RefundNotAutomatic "REFUND_NOT_AUTOMATIC" TEMPORARY "the refund policy does not pay this refund in this way";
     DailyCapReached "DAILY_CAP_REACHED" TEMPORARY "today's automatic refunds have reached their cap: try again tomorrow";

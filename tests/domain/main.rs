@@ -11,6 +11,7 @@ mod money_properties;
 mod precedence;
 mod properties;
 mod recovery;
+mod refunds;
 mod restore;
 mod serial_code;
 mod support;

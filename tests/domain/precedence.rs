@@ -10,6 +10,8 @@ const PUBLIC: &str = include_str!("../../proto/stampede/v1/issuance.proto");
 const OPERATORS: &str = include_str!("../../proto/stampede/admin/v1/admin.proto");
 const PAYMENTS: &str = include_str!("../../proto/stampede/admin/v1/payments.proto");
 const RECEIPTS: &str = include_str!("../../proto/stampede/v1/receipts.proto");
+const REFUNDS: &str = include_str!("../../proto/stampede/admin/v1/refunds.proto");
+const PAYOUT_LINKS: &str = include_str!("../../proto/stampede/v1/payout_links.proto");
 const STORED: &str = include_str!("../../proto/stampede/storage/v1/storage.proto");
 
 /// All of them, in the order of the enum.
@@ -22,6 +24,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::TrafficHeld,
         Refusal::NotRestored,
         Refusal::LeaseStale,
+        Refusal::TransferFailed,
         Refusal::SeriesReused { field },
         Refusal::OrderIdReused { field },
         Refusal::PaymentIdReused { field },
@@ -45,7 +48,13 @@ fn refusals() -> Vec<Refusal> {
         Refusal::OrderExhausted,
         Refusal::BalanceExhausted,
         Refusal::NoReplacement,
+        Refusal::AttemptStale,
+        Refusal::AttemptOpen,
+        Refusal::RefundClaimed,
         Refusal::RecoveryOpen,
+        Refusal::PaymentDisputed,
+        Refusal::RefundNotAutomatic,
+        Refusal::DailyCapReached,
         Refusal::VoidWindowClosed,
         Refusal::RefundAmountWrong,
         Refusal::PolicyVersionSkipped,
@@ -55,8 +64,11 @@ fn refusals() -> Vec<Refusal> {
         Refusal::RefundSettled,
         Refusal::ReversalTooLarge,
         Refusal::ReversalsFull,
+        Refusal::TransfersFull,
+        Refusal::CallerUnknown,
         Refusal::ReceiptConflict,
         Refusal::LeaseExhausted,
+        Refusal::ApprovalRequired,
     ];
     assert!(all.is_sorted(), "not the order of the enum");
     // A new refusal does not compile here until it stands above too.
@@ -74,7 +86,9 @@ fn refusals() -> Vec<Refusal> {
             Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::BalanceExhausted => {}
             Refusal::Rehearsal | Refusal::TrafficHeld | Refusal::NotRestored | Refusal::LeaseStale => {}
             Refusal::NewKeyRequired | Refusal::NoReplacement | Refusal::RecoveryOpen => {}
-            Refusal::ReceiptConflict | Refusal::LeaseExhausted => {}
+            Refusal::ReceiptConflict | Refusal::LeaseExhausted | Refusal::TransferFailed | Refusal::AttemptStale => {}
+            Refusal::AttemptOpen | Refusal::RefundClaimed | Refusal::PaymentDisputed | Refusal::RefundNotAutomatic => {}
+            Refusal::DailyCapReached | Refusal::TransfersFull | Refusal::CallerUnknown | Refusal::ApprovalRequired => {}
         }
     }
     all
@@ -124,7 +138,7 @@ fn protos_list_refusals_in_precedence_order() {
     let commands = ["OpenSeries", "RotateSerialKey", "SetPolicy", "SettleRefund"];
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
     let methods: Vec<_> =
-        methods(PUBLIC).into_iter().chain(of_operators).chain(methods(PAYMENTS)).chain(methods(RECEIPTS)).collect();
+        [PUBLIC, PAYMENTS, RECEIPTS, REFUNDS, PAYOUT_LINKS].into_iter().flat_map(methods).chain(of_operators).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
     // The level, the role, a hold and the lease concern many commands alike, so a file's header
     // documents them.

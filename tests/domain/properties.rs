@@ -300,6 +300,7 @@ proptest! {
                 Change::Totals(_) => base.totals().map(Change::Totals).ok(),
                 Change::Correction(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => unreachable!("see `money.rs`"),
                 Change::Drill(_) => unreachable!("see `drills.rs`"),
+                Change::Approval(_) => unreachable!("see `refunds.rs`"),
             };
             prop_assert_eq!(&edit.before, &before);
         }

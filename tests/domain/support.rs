@@ -76,6 +76,7 @@ pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Comm
         fee: Rupiah::from_idr(fee_idr),
         other_ids: ids.iter().filter(|text| !text.starts_with('!')).map(|text| id(text)).collect(),
         exclusive_id: ids.iter().find_map(|text| text.strip_prefix('!')).map(id),
+        method: None,
     };
     Command::record_payment(payment, order, amount, details)
 }

@@ -67,6 +67,7 @@ impl Id {
             Command::ExpireOrders { .. }
             | Command::Drill(_)
             | Command::Recovery(_)
+            | Command::Refund(_)
             | Command::RecordRestore { .. }
             | Command::SkipSerials { .. }
             | Command::RotateSerialKey { .. } => None,
@@ -461,6 +462,7 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         | Command::RotateSerialKey { .. } => Ok(true),
         Command::Attributed(_) | Command::Drill(_) => unreachable!("the simulation's clients are anonymous and real"),
         Command::Recovery(_) => unreachable!("the simulation has no backup target"),
+        Command::Refund(_) => unreachable!("the simulation has no gateway"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }

@@ -98,6 +98,10 @@ fn payments() -> Vec<(&'static str, Payment)> {
         aliases: Vec::new(),
         reversals: Vec::new(),
         lost: Rupiah::ZERO,
+        method: None,
+        disputes: Vec::new(),
+        failures: Vec::new(),
+        paid_links: Vec::new(),
     };
     outcomes.into_iter().map(|(name, outcome)| (name, payment(outcome))).collect()
 }
@@ -152,6 +156,7 @@ fn refunds() -> Vec<(&'static str, Refund)> {
         due_at: LedgerTime(1_725_000_000_500),
         settled,
         returned: Rupiah::ZERO,
+        payout: Default::default(),
     };
     vec![
         ("refund order unknown", refund(RefundReason::OrderUnknown, None)),

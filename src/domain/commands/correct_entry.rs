@@ -11,6 +11,7 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Place, Rupiah};
 use crate::domain::order::Revoked;
+use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::{Balance, Correction, CorrectionReason, Undone};
 use crate::domain::refund::Refund;
 
@@ -43,6 +44,7 @@ pub(super) fn decide<V: LedgerView>(
         Some(payout) if !payout.parts.is_empty() => return refused(Refusal::RefundSettled),
         Some(payout) if payout.open_attempt().is_some() => return refused(Refusal::AttemptOpen),
         Some(payout) if payout.claim.is_some() => return refused(Refusal::RefundClaimed),
+        _ if !is_settlement && records.payment.is_disputed() => return refused(Refusal::PaymentDisputed),
         _ => {}
     }
     let mut correction = Correction {
@@ -61,7 +63,11 @@ pub(super) fn decide<V: LedgerView>(
     match settled {
         None => undo_payment(view, step, &mut records, &mut correction)?,
         Some(_) if !is_settlement => return refused(Refusal::RefundSettled),
-        Some(refund) => {
+        Some(mut refund) => {
+            // Xendit has confirmed that link's payout, so it is not repeated on one clerk's word.
+            if refund.settled.as_ref().is_some_and(|it| records.payment.paid_links.contains(&it.reference)) {
+                refund.payout.obstacle = Some(Obstacle::PayoutBounced);
+            }
             (correction.undone, correction.amount) = (Undone::Settlement, refund.amount);
             records.totals.refunds += 1;
             records.totals.refunded = records.totals.refunded.minus(refund.amount);

@@ -117,7 +117,7 @@ fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command:
         },
         Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
-        Command::Recovery(command) => recovery::decide(view, step, command),
+        Command::Recovery(command) => recovery::decide(view, step, caller, command),
         Command::Refund(command) => refund::decide(view, step, caller, command),
     }
 }

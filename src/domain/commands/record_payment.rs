@@ -85,6 +85,7 @@ pub(super) fn record_new<V: LedgerView>(
         method: details.method,
         disputes: Vec::new(),
         failures: Vec::new(),
+        paid_links: Vec::new(),
     };
     totals.count_payment(&payment);
     if let Some(reason) = RefundReason::of(&payment.outcome) {

@@ -9,8 +9,10 @@ use super::{Step, find_payment, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
-use crate::domain::payment::payout::AttemptState;
+use crate::domain::payment::key::attempt_of_key;
+use crate::domain::payment::payout::{Attempt, AttemptState};
 use crate::domain::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::domain::recovery::Recovery;
 use crate::domain::refund::{Refund, Settlement};
 use crate::limits;
 
@@ -23,29 +25,28 @@ pub(super) fn decide<V: LedgerView>(
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
     match find_payment(view, step, name)? {
-        Some(payment) => decide_for(view, step, payment, Transfer { reference, kind, may_be_settled: true }, stated),
+        Some(payment) => decide_for(view, step, payment, Transfer { reference, kind, is_requested: false }, stated),
         None => Ok(Decision::refused(step.place, Refusal::PaymentUnknown)),
     }
 }
 
-/// Records a payout that is known not to be the one which settled the refund.
-pub(super) fn decide_second_payout<V: LedgerView>(
+/// Records money that a gateway paid at the leader's or a portal's request.
+pub(super) fn decide_payout<V: LedgerView>(
     view: &V,
     step: Step,
     payment: Payment,
     reference: &SettlementReference,
-    amount: Rupiah,
+    stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
-    let transfer = Transfer { reference, kind: ReversalKind::Refund, may_be_settled: false };
-    decide_for(view, step, payment, transfer, ReversedAmount::Part(amount))
+    decide_for(view, step, payment, Transfer { reference, kind: ReversalKind::Refund, is_requested: true }, stated)
 }
 
 #[derive(Clone, Copy)]
 struct Transfer<'a> {
     reference: &'a SettlementReference,
     kind: ReversalKind,
-    /// A clerk may have recorded it as the refund's settlement.
-    may_be_settled: bool,
+    /// It is known to be the result of an attempt.
+    is_requested: bool,
 }
 
 fn decide_for<V: LedgerView>(
@@ -63,22 +64,24 @@ fn decide_for<V: LedgerView>(
     if let Some(decision) = repeated(&payment, step, reference, kind, stated) {
         return Ok(decision);
     }
-    let left = payment.amount.minus(payment.reversed());
+    let left = payment.amount.minus(payment.reversed_at_gateway());
     let amount = match stated {
         ReversedAmount::Part(amount) => amount,
-        ReversedAmount::Total(total) => total.minus(payment.reversed()),
+        ReversedAmount::Total(total) => total.minus(payment.reversed_at_gateway()),
         ReversedAmount::Whole => left,
     };
     if amount == Rupiah::ZERO {
         return refused(Refusal::ReversalTooLarge);
     }
+    // A link is paid from the seller's balance, so the payment does not bound it.
+    let is_link = payment.paid_links.contains(reference);
     // Each kind has its own bound, because a bank can take back money that was already refunded.
-    if reversed_as(&payment, kind).plus(amount) > payment.amount {
+    if amount > payment.amount || !is_link && reversed_as(&payment, kind).plus(amount) > payment.amount {
         return refused(Refusal::ReversalTooLarge);
     }
     // A full list still takes the reversal that returns the rest of the payment.
     let returns_the_rest = left > Rupiah::ZERO && amount >= left;
-    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && !returns_the_rest {
+    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && !returns_the_rest && !is_link {
         return refused(Refusal::ReversalsFull);
     }
 
@@ -105,6 +108,9 @@ fn reverse<V: LedgerView>(
     let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
     let (refund_part, settles_refund) = pay_refund(records, transfer, amount, settlement);
     assert!(refund_part <= amount, "a refund is paid out of the reversal");
+    if let Some(refund) = records.refund.as_ref().filter(|_| settles_refund) {
+        records.totals.payouts.waits.count(step.level, refund);
+    }
 
     // 2. Void the stamps that this and the earlier reversals have paid for.
     let withdrawn = before.reversed.plus(amount.minus(refund_part));
@@ -137,7 +143,7 @@ fn reverse<V: LedgerView>(
 
 /// Returns the sum of the payment's reversals of one kind.
 fn reversed_as(payment: &Payment, kind: ReversalKind) -> Rupiah {
-    let of_kind = payment.reversals.iter().filter(|reversal| reversal.kind == kind);
+    let of_kind = payment.gateway_reversals().filter(|reversal| reversal.kind == kind);
     of_kind.fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
 }
 
@@ -151,7 +157,9 @@ fn repeated(
 ) -> Option<Decision> {
     let with_totals = || {
         payment.reversals.iter().scan(Rupiah::ZERO, |total, reversal| {
-            *total = total.plus(reversal.amount);
+            if !payment.paid_links.contains(&reversal.reference) {
+                *total = total.plus(reversal.amount);
+            }
             Some((reversal, *total))
         })
     };
@@ -179,12 +187,9 @@ fn repeated(
 fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah, settlement: Settlement) -> (Rupiah, bool) {
     let Some(refund) = &mut records.refund else { return (Rupiah::ZERO, false) };
     if refund.settled.is_some() {
-        // A clerk who refunds at the gateway may settle before its notification arrives. A
-        // chargeback is never that payout.
         let accounted = records.payment.reversed().minus(records.payment.withdrawn());
-        let may_be_payout =
-            transfer.kind == ReversalKind::Refund && transfer.may_be_settled && !refund.payout.is_paid_by_link();
-        let unaccounted = if may_be_payout { refund.total().minus(accounted) } else { Rupiah::ZERO };
+        let is_same = may_be_settlement(&records.payment, refund, &records.totals.recovery, transfer);
+        let unaccounted = if is_same { refund.total().minus(accounted) } else { Rupiah::ZERO };
         return (amount.min(unaccounted), false);
     }
     let part = amount.min(refund.amount);
@@ -203,6 +208,28 @@ fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah,
     }
     records.changes.push(Change::Refund(refund.clone()));
     (part, settles)
+}
+
+/// Whether the transfer may be the payout that settled `refund`. A clerk who refunds at the gateway
+/// may settle before its notification arrives, and a recovery records the lost history's attempts
+/// as settlements. A chargeback is never that payout, and a link is a transfer of its own.
+fn may_be_settlement(payment: &Payment, refund: &Refund, recovery: &Recovery, transfer: Transfer<'_>) -> bool {
+    let Some(settled) = refund.settled.as_ref().filter(|_| transfer.kind == ReversalKind::Refund) else { return false };
+    let is_link = |reference: &SettlementReference| payment.paid_links.contains(reference);
+    if is_link(transfer.reference) || refund.payouts_by_hand(payment).iter().any(|it| is_link(&it.settlement.reference)) {
+        return false;
+    }
+    let is_in_recovery = recovery.has_begun()
+        && settled.place.log_index > recovery.began_at_index
+        && (recovery.open.is_some() || settled.at <= recovery.finished_at);
+    let is_of_attempt = |attempt: &Attempt| {
+        let is_named = attempt.reference.as_ref() == Some(transfer.reference);
+        is_named
+            || attempt.state == AttemptState::Abandoned
+            || attempt_of_key(&payment.name, transfer.reference.as_str()).is_some()
+    };
+    let is_requested = transfer.is_requested || refund.payout.attempt.as_ref().is_some_and(is_of_attempt);
+    settled.reference == *transfer.reference || is_in_recovery || !is_requested
 }
 
 fn outcome(payment: &Payment, reversal: Reversal) -> Outcome {

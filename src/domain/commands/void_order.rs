@@ -122,5 +122,6 @@ fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<P
         method: None,
         disputes: Vec::new(),
         failures: Vec::new(),
+        paid_links: Vec::new(),
     }))
 }

@@ -28,13 +28,14 @@ fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
     let has_failed = after.failures.len() > before.failures.len();
     after.failures.starts_with(&before.failures)
         && after.disputes.starts_with(&before.disputes)
+        && after.paid_links.starts_with(&before.paid_links)
         && if has_failed { before.reversals.iter().all(is_kept) } else { after.reversals.starts_with(&before.reversals) }
 }
 
 fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {
     let lost = if after.reversals.is_empty() && after.failures.is_empty() { after.lost } else { before.lost };
     let (reversals, disputes, failures) = (before.reversals.clone(), before.disputes.clone(), before.failures.clone());
-    *before == Payment { reversals, lost, disputes, failures, ..after.clone() }
+    *before == Payment { reversals, lost, disputes, failures, paid_links: before.paid_links.clone(), ..after.clone() }
 }
 
 #[cfg(test)]

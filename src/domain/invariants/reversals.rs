@@ -44,7 +44,7 @@ fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> O
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
     let withdrew_from_due =
         |due| payment.reversals.iter().any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount);
-    let sum_of = |kind| payment.reversals.iter().filter(|it| it.kind == kind).map(|it| idr(it.amount)).sum::<u128>();
+    let sum_of = |kind| payment.gateway_reversals().filter(|it| it.kind == kind).map(|it| idr(it.amount)).sum::<u128>();
     if is_corrected {
         Some("was corrected, but is still recorded")
     } else if [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().any(|kind| sum_of(kind) > idr(payment.amount)) {

@@ -15,6 +15,7 @@ pub(crate) mod refund_policy;
 mod reversal;
 mod settlement;
 pub(crate) mod status;
+pub(crate) mod waits;
 
 pub use balance::Balance;
 pub use correction::{Correction, CorrectionReason, Undone};
@@ -52,9 +53,21 @@ pub struct Payment {
     pub disputes: Vec<SettlementReference>,
     /// Oldest first.
     pub failures: Vec<FailedTransfer>,
+    /// The references of the payout links that have paid, also of those that then bounced.
+    pub paid_links: Vec<SettlementReference>,
 }
 
 impl Payment {
+    /// The reversals that its gateway knows of. The others are payout links that paid too much.
+    pub(crate) fn gateway_reversals(&self) -> impl Iterator<Item = &Reversal> {
+        self.reversals.iter().filter(|reversal| !self.paid_links.contains(&reversal.reference))
+    }
+
+    /// The sum of [`Self::gateway_reversals`].
+    pub(crate) fn reversed_at_gateway(&self) -> Rupiah {
+        self.gateway_reversals().fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
+    }
+
     pub(crate) fn failure(&self, reference: &SettlementReference) -> Option<&FailedTransfer> {
         self.failures.iter().find(|failure| failure.reference == *reference)
     }

@@ -54,6 +54,7 @@ obstacles! {
     LinkFailed "link_failed" Destination "the last payout link expired, or its transfer failed";
     NotConfirmed "not_confirmed" Clerk "the gateway does not confirm that it received this payment";
     BooksDiffer "books_differ" Clerk "the gateway has returned money that the ledger does not know: reconcile first";
+    PayoutBounced "payout_bounced" Clerk "its payout came back, so a clerk must check the destination";
     Abandoned "abandoned" Clerk "a clerk has abandoned the last attempt";
     Claimed "claimed" Derived "a clerk is paying it by hand";
     RecoveryOpen "recovery_open" Derived "it is held until the recovery after a restore is finished";

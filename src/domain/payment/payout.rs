@@ -62,6 +62,9 @@ impl Payout {
         let Some(attempt) = &self.attempt else { return };
         self.failures += u32::from(attempt.reference.is_some());
         self.obstacle = match (obstacle.remedy(), attempt.channel) {
+            (Remedy::Retry | Remedy::Destination, Channel::Link(_)) if self.failures >= 2 * limits::REFUND_FAILURES_MAX => {
+                Some(Obstacle::PayoutBounced)
+            }
             // The refund API has not become able to pay it.
             (Remedy::Retry, Channel::Link(_)) if attempt.reference.is_none() => self.obstacle.or(Some(Obstacle::LinkFailed)),
             (Remedy::Retry, Channel::Link(_)) => Some(Obstacle::LinkFailed),
@@ -78,11 +81,6 @@ impl Payout {
             attempt.state = AttemptState::Open;
             self.fail_attempt(Obstacle::TransferFailed);
         }
-    }
-
-    /// Whether a payout link paid the refund. No refund at the gateway is then that same payout.
-    pub(in crate::domain) fn is_paid_by_link(&self) -> bool {
-        self.attempt.as_ref().is_some_and(|it| it.state == AttemptState::Paid && it.channel != Channel::Refund)
     }
 }
 
@@ -153,6 +151,8 @@ pub struct Claim {
     pub batch: SettlementReference,
     /// `None` if the cluster does not authenticate its callers.
     pub clerk: Option<Caller>,
+    /// What was due at the time.
+    pub amount: Rupiah,
     pub place: Place,
     pub at: LedgerTime,
 }

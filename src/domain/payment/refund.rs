@@ -50,6 +50,13 @@ impl Refund {
         self.payout.claim = None;
     }
 
+    /// Records a payout of less than is due.
+    pub(in crate::domain) fn settle_part(&mut self, part: PaidPart) {
+        (self.amount, self.returned) = (self.amount.minus(part.amount), self.returned.plus(part.amount));
+        self.payout.parts.push(part);
+        self.payout.revisions += 1;
+    }
+
     /// Makes `amount` due. A refund that was settled joins the end of the list, and keeps its age.
     pub(in crate::domain) fn reopen(&mut self, amount: Rupiah, returned: Rupiah, parts: Vec<PaidPart>, place: Place) {
         if self.settled.take().is_some() {

@@ -1,6 +1,7 @@
 //! The refund policy: which refunds are paid automatically, up to what sum each day, and which
 //! manual entries need a second clerk.
 
+use super::waits::Waits;
 use crate::domain::names::{Gateway, LedgerTime, Rupiah};
 
 /// Its default, in force until one is set, pays nothing and asks for no second clerk.
@@ -41,9 +42,10 @@ pub struct Payouts {
     pub spent: Rupiah,
     /// How often a settled refund fell due again without a correction.
     pub reopened: u64,
+    pub waits: Waits,
 }
 
-const fn day_of(time: LedgerTime) -> u64 {
+pub(in crate::domain) const fn day_of(time: LedgerTime) -> u64 {
     const HOUR_MS: u64 = 60 * 60 * 1_000;
     // Western Indonesian Time is UTC+7 all year.
     time.0.saturating_add(7 * HOUR_MS) / (24 * HOUR_MS)
@@ -61,9 +63,9 @@ impl Payouts {
         self.day = day_of(now);
     }
 
-    /// Takes back what an attempt that moved no money counted at `started_at`.
-    pub(in crate::domain) const fn give_back(&mut self, amount: Rupiah, started_at: LedgerTime) {
-        if day_of(started_at) == self.day {
+    /// Takes back what an attempt that moved no money counted at `sent_at`.
+    pub(in crate::domain) const fn give_back(&mut self, amount: Rupiah, sent_at: LedgerTime) {
+        if day_of(sent_at) == self.day {
             self.spent = self.spent.minus(amount);
         }
     }

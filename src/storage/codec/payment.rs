@@ -36,10 +36,11 @@ pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) 
     record.number(14, payment.lost.as_idr());
     record.bytes(15, method_name(payment.method));
     // Messages merge by concatenation, and these rare fields come last.
-    if !(payment.disputes.is_empty() && payment.failures.is_empty()) {
-        let disputes = payment.disputes.iter().map(ToString::to_string).collect();
+    if !(payment.disputes.is_empty() && payment.failures.is_empty() && payment.paid_links.is_empty()) {
+        let [disputes, paid_links] =
+            [&payment.disputes, &payment.paid_links].map(|all| all.iter().map(ToString::to_string).collect());
         let failures = payment.failures.iter().map(failure_to_proto).collect();
-        bytes.extend(proto::PaymentRecord { disputes, failures, ..Default::default() }.encode_to_vec());
+        bytes.extend(proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }.encode_to_vec());
     }
 }
 
@@ -52,6 +53,9 @@ pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
     if record.fee_idr >= record.amount_idr.max(1) {
         return Err(corrupt(what, format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr)));
     }
+    let references = |all: &[String]| {
+        all.iter().map(|it| checked(what, "reference", SettlementReference::new(it))).collect::<Result<_, _>>()
+    };
     Ok(Payment {
         name: payment_name(what, &record.gateway, &record.payment_id)?,
         order: order_id(what, &record.order_id)?,
@@ -64,11 +68,8 @@ pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
         reversals: record.reversals.iter().map(reversal_from_proto).collect::<Result<_, _>>()?,
         lost: Rupiah::from_idr(record.lost_idr),
         method: method(what, &record.method)?,
-        disputes: record
-            .disputes
-            .iter()
-            .map(|it| checked(what, "disputes", SettlementReference::new(it)))
-            .collect::<Result<_, _>>()?,
+        disputes: references(&record.disputes)?,
+        paid_links: references(&record.paid_links)?,
         failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
     })
 }

@@ -11,6 +11,7 @@ use crate::domain::payment::approval::{Approval, ManualEntry};
 use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
 use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
+use crate::domain::payment::waits::Waits;
 use crate::domain::{LedgerTime, ReversalKind, ReversedAmount, Rupiah, Settlement, SettlementReference};
 use crate::proto::storage as proto;
 use crate::proto::storage::manual_entry::{self, Entry};
@@ -60,6 +61,7 @@ pub(super) fn payout_to_proto(payout: &Payout) -> Option<proto::Payout> {
         clerk: claim.clerk.as_ref().map(caller_to_proto),
         place: Some(place_to_proto(claim.place)),
         at_ms: claim.at.0,
+        amount_idr: claim.amount.as_idr(),
     };
     let part = |part: &PaidPart| proto::PaidPart {
         settlement: Some(settlement_to_proto(&part.settlement)),
@@ -86,6 +88,7 @@ pub(super) fn payout_from_proto(payout: &proto::Payout) -> Result<Payout, Storag
             clerk: claim.clerk.as_ref().map(caller_from_proto).transpose()?,
             place: place(what, "claim.place", claim.place)?,
             at: LedgerTime(claim.at_ms),
+            amount: paid_amount(what, claim.amount_idr)?,
         })
     };
     let part = |part: &proto::PaidPart| {
@@ -135,18 +138,25 @@ pub(super) fn policy_from_proto(policy: &proto::RefundPolicy) -> RefundPolicy {
 
 /// Returns `None` for the default, so that the totals below level 2 keep their bytes.
 pub(super) fn totals_to_proto(payouts: &Payouts) -> Option<proto::Payouts> {
-    let Payouts { policy, day, spent, reopened } = *payouts;
+    let Payouts { policy, day, spent, reopened, waits } = *payouts;
     (*payouts != Payouts::default()).then(|| proto::Payouts {
         policy: Some(policy_to_proto(&policy)),
         day,
         spent_idr: spent.as_idr(),
         reopened,
+        wait_counts: if waits == Waits::default() { Vec::new() } else { waits.counts.to_vec() },
+        wait_sum_ms: waits.sum_ms,
     })
 }
 
 pub(super) fn totals_from_proto(payouts: &proto::Payouts) -> Result<Payouts, StorageError> {
     let policy = policy_from_proto(required("totals record", "payouts.policy", payouts.policy.as_ref())?);
-    Ok(Payouts { policy, day: payouts.day, spent: Rupiah::from_idr(payouts.spent_idr), reopened: payouts.reopened })
+    let counts = match payouts.wait_counts.as_slice() {
+        [] => Waits::default().counts,
+        counts => counts.try_into().map_err(|_| corrupt("totals record", "payouts.wait_counts has the wrong length"))?,
+    };
+    let waits = Waits { counts, sum_ms: payouts.wait_sum_ms };
+    Ok(Payouts { policy, day: payouts.day, spent: Rupiah::from_idr(payouts.spent_idr), reopened: payouts.reopened, waits })
 }
 
 pub(super) fn stated_to_proto(amount: ReversedAmount) -> proto::StatedAmount {

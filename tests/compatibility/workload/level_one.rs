@@ -32,8 +32,15 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
 
     let (gateway, payment_id, order_id) = ("bank".to_owned(), format!("aliased-{round}"), aliased);
     let (other_ids, exclusive_id) = (vec![format!("alias-{round}")], format!("exclusive-{round}"));
-    let payment =
-        RecordPaymentRequest { gateway, payment_id, order_id, amount_idr: 20_000, fee_idr: 0, other_ids, exclusive_id };
+    let payment = RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id,
+        amount_idr: 20_000,
+        other_ids,
+        exclusive_id,
+        ..Default::default()
+    };
     secure::call(&client.cluster, &client.cluster.client_address(1), async |channel| {
         IssuanceServiceClient::new(channel).record_payment(request(None, payment)).await
     });

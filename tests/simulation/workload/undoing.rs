@@ -27,7 +27,7 @@ impl Workload {
         let details = PaymentDetails {
             fee: Rupiah::from_idr(FEE_IDR),
             other_ids: vec![payment_of(order, "alias").payment_id],
-            exclusive_id: None,
+            ..PaymentDetails::default()
         };
         self.call_with_retries(Command::record_payment(payment.clone(), order, Rupiah::from_idr(price_idr + FEE_IDR), details))
             .await;

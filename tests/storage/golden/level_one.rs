@@ -85,6 +85,7 @@ fn undone() -> (MemoryLedger, AuditRecord) {
         fee: idr(141),
         other_ids: vec![payment_name(8).payment_id],
         exclusive_id: Some(payment_name(9).payment_id),
+        method: None,
     };
     let reverse = |payment, reference, kind, amount| Command::ReversePayment {
         payment: payment_name(payment),

@@ -1,13 +1,16 @@
-//! Samples of what only feature level 2 stores: a recovery, its receipts, and serial leases.
+//! Samples of what only feature level 2 stores: a recovery, serial leases, and the payout of refunds.
 
 use stampede::domain::{
-    AccountId, Command, LedgerTime, MemoryLedger, PaymentDetails, Place, Quantity, Rupiah, SerialRange, SettlementReference,
-    StampNumber, apply,
+    AccountId, Caller, Command, Credential, LedgerTime, MemoryLedger, PaymentDetails, Place, Quantity, ReversedAmount, Role,
+    Rupiah, SerialRange, SettlementReference, StampNumber, apply,
 };
 use stampede::storage::audit::{AuditBody, AuditedCommand};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{CommandBatch, codec};
-use stampede::testing::{LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
+use stampede::testing::{
+    Channel, LeaseChange, LostSale, LostStamping, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand,
+    RecoveryTerms, RefundCommand, RefundPolicy, RefundStep,
+};
 
 use super::audit_record;
 use crate::support::{document, open_series, order_id, payment_name, place_order, record_payment, series_code, stamp_document};
@@ -43,8 +46,42 @@ fn commands() -> Vec<Command> {
     ]
 }
 
+fn refund_commands() -> Vec<Command> {
+    let (amount, id) = (Rupiah::from_idr(7_000), |text| SettlementReference::new(text).unwrap());
+    let (of_2, link) = (|step: RefundStep| step.of(payment_name(2)), Channel::Link(1));
+    let admin = Caller::new(Role::Admin, "root", Credential::LocalSocket).unwrap();
+    let (daily_cap, second_clerk_above) = (Rupiah::from_idr(90_000), Some(Rupiah::from_idr(80_000)));
+    let policy =
+        RefundPolicy { version: 1, midtrans: true, payout_links: true, daily_cap, second_clerk_above, ..Default::default() };
+    let details = PaymentDetails { method: Some(PaymentMethod::Qris), ..PaymentDetails::default() };
+    vec![
+        open_series(0),
+        place_order(2),
+        Command::record_payment(payment_name(2), order_id(2), amount, details),
+        Command::from(RefundCommand::SetPolicy(policy)).given_by(admin),
+        of_2(RefundStep::Approve(ManualEntry::Settlement { amount, reference: id("t1") })).given_by(admin),
+        of_2(RefundStep::Start { number: 1, channel: Channel::Refund, amount }),
+        of_2(RefundStep::Resend { number: 1, sends: 1 }),
+        of_2(RefundStep::RecordPayout { number: 1, paid: PaidOut::Refund(ReversedAmount::Total(amount)), reference: id("r1") }),
+        of_2(RefundStep::FailTransfer { reference: id("r1") }),
+        of_2(RefundStep::Retry),
+        of_2(RefundStep::Defer { attempts: 1, obstacle: Obstacle::WindowClosed }),
+        of_2(RefundStep::Accept { number: 2, channel: link, amount, reference: id("l1") }),
+        of_2(RefundStep::Fail { number: 2, sends: 1, obstacle: Obstacle::LinkFailed, reference: Some(id("l1")) }),
+        of_2(RefundStep::Claim { batch: id("b1") }),
+        of_2(RefundStep::Unclaim { batch: id("b1") }),
+        of_2(RefundStep::Claim { batch: id("b2") }).given_by(admin),
+        of_2(RefundStep::OpenDispute { reference: id("d1") }),
+    ]
+}
+
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
-    let (mut ledger, now, commands) = (MemoryLedger::default(), LedgerTime(1_725_000_000_000), commands());
+    let recovery = encodings_of(commands(), "audit of a recovery", "record after a recovery");
+    [recovery, encodings_of(refund_commands(), "audit of payouts", "record after payouts")].concat()
+}
+
+fn encodings_of(commands: Vec<Command>, audit: &'static str, stored: &'static str) -> Vec<(&'static str, Vec<u8>)> {
+    let (mut ledger, now) = (MemoryLedger::default(), LedgerTime(1_725_000_000_000));
     let execute = |(log_index, command): (u64, &Command)| {
         let Ok(decision) = apply(&ledger, Place { log_index, offset: 0 }, now, command);
         assert!(!decision.changes.is_empty(), "{decision:?}");
@@ -54,7 +91,7 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let audited = (1..).zip(&commands).map(execute).collect();
     let record =
         audit_record(AuditBody::Commands { batch: CommandBatch::new(now, commands), commands: audited, cluster: None });
-    let mut all = vec![("audit of a recovery", codec::encode_audit_record(&record))];
-    all.extend(ledger.into_changes().iter().map(|change| ("record after a recovery", EncodedRecord::of(change).value)));
+    let mut all = vec![(audit, codec::encode_audit_record(&record))];
+    all.extend(ledger.into_changes().iter().map(|change| (stored, EncodedRecord::of(change).value)));
     all
 }

@@ -3,6 +3,7 @@
 mod index_repair;
 mod indexes;
 mod recovery;
+mod refunds;
 
 use std::ops::ControlFlow;
 

@@ -5,7 +5,8 @@
 //! and is recorded as a reversal.
 
 use super::{Draft, Step};
-use crate::domain::commands::refund::settle::settle;
+use crate::domain::caller::Caller;
+use crate::domain::commands::refund::settle::{other_payer, settle};
 use crate::domain::commands::{find_payment, policy_in_force, reverse_payment, void_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
@@ -17,11 +18,13 @@ use crate::domain::refund::RefundReason;
 pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
+    caller: Option<&Caller>,
     name: &PaymentName,
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
-    if !view.totals()?.recovery.has_begun() {
+    let recovery = view.totals()?.recovery;
+    if !recovery.has_begun() {
         return Ok(Decision::refused(step.place, Refusal::NotRestored));
     }
     let Some(payment) = find_payment(view, step, name)? else {
@@ -42,6 +45,13 @@ pub(super) fn decide<V: LedgerView>(
     } else {
         reverse_payment::decide(view, step, &payment.name, reference, ReversalKind::Refund, ReversedAmount::Part(amount))?
     };
+    // Once refunds are released, this is a settlement by hand like any other.
+    let due = view
+        .refund(&payment.name)?
+        .filter(|it| it.settled.is_none() && recovery.open.is_none() && !decision.changes.is_empty());
+    if let Some(refusal) = due.and_then(|refund| other_payer(&refund, caller)) {
+        return Ok(Decision::refused(step.place, refusal));
+    }
     if let Some(Change::Totals(totals)) = decision.changes.last_mut() {
         totals.recovery.counts.lost_payouts += 1;
     }

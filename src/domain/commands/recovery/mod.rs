@@ -7,13 +7,19 @@ mod restore_stamping;
 mod set_leases;
 
 use super::Step;
+use crate::domain::caller::Caller;
 use crate::domain::command::Command;
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::{LedgerView, Overlay};
 use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
 use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &RecoveryCommand) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: Option<&Caller>,
+    command: &RecoveryCommand,
+) -> Result<Decision, V::Error> {
     match command {
         RecoveryCommand::Begin(terms) => phases::begin(view, step, *terms),
         RecoveryCommand::Resume => phases::resume(view, step),
@@ -22,7 +28,7 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &RecoveryComm
         RecoveryCommand::RestoreStamping(stamping) => restore_stamping::decide(view, step, *stamping),
         RecoveryCommand::ReapplyPayment { payment } => restore_sale::reapply(view, step, payment),
         RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
-            lost_payout::decide(view, step, payment, *amount, reference)
+            lost_payout::decide(view, step, caller, payment, *amount, reference)
         }
         RecoveryCommand::SetLeases(change) => set_leases::decide(view, step, change),
     }

@@ -10,6 +10,7 @@ use crate::domain::commands::{Step, find_payment};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah};
+use crate::domain::payment::Payment;
 use crate::domain::payment::approval::{Approval, ManualEntry};
 use crate::domain::payment::refund_command::RefundOutcome;
 
@@ -58,20 +59,23 @@ fn amount_of<V: LedgerView>(
     entry: &ManualEntry,
     outcome: &Outcome,
 ) -> Result<Rupiah, V::Error> {
+    let payment = find_payment(view, step, name)?;
+    let of_payment = |amount: fn(&Payment) -> Rupiah| payment.as_ref().map_or(Rupiah::ZERO, amount);
+    // Sums count, or a large entry could be made in parts, or a small one again and again.
     Ok(match (entry, outcome) {
+        (_, Outcome::PaymentReversed(reversed)) => of_payment(Payment::reversed).plus(reversed.reversal.amount),
         (ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. }, _) => *amount,
         (_, Outcome::EntryCorrected(correction)) => correction.amount,
-        // The sum counts, or a large reversal could be entered in parts.
-        (_, Outcome::PaymentReversed(reversed)) => {
-            let before = view.payment(&reversed.payment)?.map_or(Rupiah::ZERO, |payment| payment.reversed());
-            before.plus(reversed.reversal.amount)
-        }
         (ManualEntry::FailedTransfer { .. }, Outcome::Refund(outcome)) => match &**outcome {
-            RefundOutcome::TransferFailed(failed) => failed.failure.amount,
-            RefundOutcome::Done => Rupiah::ZERO,
+            RefundOutcome::TransferFailed(failed) if failed.failure.amount > Rupiah::ZERO => {
+                let earlier = payment.iter().flat_map(|payment| &payment.failures);
+                earlier.fold(failed.failure.amount, |sum, failure| sum.plus(failure.amount))
+            }
+            // It ends a dispute, or blocks a transfer of any amount.
+            _ => of_payment(|payment| payment.amount),
         },
         _ => {
-            let refund = find_payment(view, step, name)?.map(|payment| view.refund(&payment.name)).transpose()?.flatten();
+            let refund = payment.as_ref().map(|payment| view.refund(&payment.name)).transpose()?.flatten();
             refund.map_or(Rupiah::ZERO, |refund| refund.amount)
         }
     })

@@ -9,6 +9,7 @@ use crate::domain::names::{Rupiah, SettlementReference};
 use crate::domain::payment::failure::FailedTransfer;
 use crate::domain::payment::obstacle::{Obstacle, Remedy};
 use crate::domain::payment::payout::{Attempt, AttemptState, Channel};
+use crate::domain::payment::refund_policy::day_of;
 use crate::domain::payment::status::Payer;
 use crate::limits;
 
@@ -70,6 +71,12 @@ impl Owed {
         if !policy.covers(&self.payment.name.gateway) || policy.is_dry_run || !is_channel_on {
             return Err(Refusal::RefundNotAutomatic);
         }
+        if day_of(self.step.now) > day_of(attempt.sent_at) {
+            if self.context().exceeds_cap(&self.refund) {
+                return Err(Refusal::DailyCapReached);
+            }
+            self.totals.payouts.spend(attempt.amount, self.step.now);
+        }
         self.refund.payout.attempt = Some(Attempt { sends: sends.saturating_add(1), sent_at: self.step.now, ..attempt });
         Ok(self.commit())
     }
@@ -84,7 +91,12 @@ impl Owed {
         if self.payment.failure(reference).is_some() {
             return Err(Refusal::TransferFailed);
         }
-        if self.is_new(number) {
+        // The gateway may turn out to be paying an attempt that was given up.
+        let is_given_up =
+            |it: &Attempt| it.number == number && matches!(it.state, AttemptState::Failed | AttemptState::Abandoned);
+        if self.is_new(number)
+            || (self.refund.settled.is_none() && self.refund.payout.attempt.as_ref().is_some_and(is_given_up))
+        {
             self.open(number, channel, amount, Some(reference.clone()));
             return Ok(self.commit());
         }
@@ -115,13 +127,13 @@ impl Owed {
         if !is_current || !obstacle.is_stored() {
             return Err(Refusal::AttemptStale);
         }
-        self.totals.payouts.give_back(attempt.amount, attempt.started_at);
+        self.totals.payouts.give_back(attempt.amount, attempt.sent_at);
         self.refund.payout.attempt = Some(Attempt { reference: reference.cloned(), ..attempt });
         self.refund.payout.fail_attempt(obstacle);
 
         let payment = &self.payment;
         let unknown = reference.filter(|it| payment.failure(it).is_none() && !payment.has_reversal(it));
-        let remembered = unknown.filter(|_| payment.failures.len() < limits::FAILED_TRANSFERS_MAX).map(|reference| {
+        let remembered = unknown.filter(|_| payment.failures.len() < limits::UNRECORDED_FAILURES_MAX).map(|reference| {
             let mut payment = payment.clone();
             payment.failures.push(FailedTransfer::unrecorded(reference.clone(), self.step.place, self.step.now));
             Change::Payment(payment)

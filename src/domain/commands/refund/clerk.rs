@@ -12,7 +12,7 @@ impl Owed {
     pub(super) fn claim(mut self, batch: &SettlementReference, caller: Option<&Caller>) -> Result<Decision, Refusal> {
         self.check_waiting()?;
         if let Some(claim) = &self.refund.payout.claim {
-            let is_repeat = claim.batch == *batch && claim.is_held_by(caller);
+            let is_repeat = claim.batch == *batch && claim.is_held_by(caller) && claim.amount == self.refund.amount;
             // A repeat tells the clerk to pay, so a hold that began since then refuses it.
             return if is_repeat {
                 self.check_hold().map(|()| Self::replayed(claim.place))
@@ -21,7 +21,13 @@ impl Owed {
             };
         }
         self.check_hold()?;
-        let claim = Claim { batch: batch.clone(), clerk: caller.copied(), place: self.step.place, at: self.step.now };
+        let claim = Claim {
+            batch: batch.clone(),
+            clerk: caller.copied(),
+            amount: self.refund.amount,
+            place: self.step.place,
+            at: self.step.now,
+        };
         self.refund.payout.claim = Some(claim);
         Ok(self.commit())
     }

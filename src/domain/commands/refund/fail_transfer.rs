@@ -6,6 +6,7 @@
 //! the seller's again. A reference that names no transfer is only remembered.
 
 use super::done;
+use crate::domain::caller::{Caller, Role};
 use crate::domain::commands::Step;
 use crate::domain::commands::paid_records::PaidRecords;
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
@@ -14,6 +15,8 @@ use crate::domain::names::{Rupiah, SettlementReference};
 use crate::domain::order::OrderState;
 use crate::domain::payment::Payment;
 use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
+use crate::domain::payment::key::attempt_of_key;
+use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::payout::PaidPart;
 use crate::domain::payment::refund_command::RefundOutcome;
 use crate::domain::policy::PolicyTerms;
@@ -35,17 +38,33 @@ pub(super) fn open_dispute(step: Step, mut payment: Payment, reference: &Settlem
 pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
+    caller: Option<&Caller>,
     mut records: PaidRecords,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     if let Some(known) = records.payment.failure(reference) {
         return Ok(Decision::replayed(known.place, outcome(&records.payment, known.clone())));
     }
-    if records.payment.failures.len() >= limits::FAILED_TRANSFERS_MAX {
+    let (payment, refund) = (&records.payment, records.refund.as_ref());
+    let is_settlement =
+        refund.is_some_and(|it| it.payouts_by_hand(payment).iter().any(|it| it.settlement.reference == *reference));
+    let is_recorded = is_settlement || payment.has_reversal(reference);
+    // Only the gateway can say how an attempt ended.
+    let is_open = refund.and_then(|it| it.payout.open_attempt()).is_some_and(|it| it.reference.as_ref() == Some(reference));
+    let is_of_attempt = is_open || attempt_of_key(&payment.name, reference.as_str()).is_some();
+    if !is_recorded && is_of_attempt && caller.is_some_and(|caller| caller.role != Role::Gateway) {
+        return Ok(Decision::refused(step.place, Refusal::AttemptOpen));
+    }
+    let is_known = is_recorded || payment.disputes.contains(reference);
+    if payment.failures.len() >= if is_known { limits::FAILED_TRANSFERS_MAX } else { limits::UNRECORDED_FAILURES_MAX } {
         return Ok(Decision::refused(step.place, Refusal::TransfersFull));
     }
+    // The leader can check a reversal at the gateway, and a node has checked a link that it reports.
+    // Nothing confirms that any other payout came back, so it is not paid again automatically.
+    let is_confirmed_link = caller.is_none() && payment.paid_links.contains(reference);
+    let needs_clerk = (is_settlement || payment.paid_links.contains(reference)) && !is_confirmed_link;
     let before = records.balance();
-    let failure = undo(view, step, &mut records, reference)?;
+    let failure = undo(view, step, &mut records, reference, needs_clerk)?;
     let after = records.balance();
     records.payment.lost = after.lost;
     records.totals.count_balance(before, after);
@@ -64,6 +83,7 @@ fn undo<V: LedgerView>(
     step: Step,
     records: &mut PaidRecords,
     reference: &SettlementReference,
+    needs_clerk: bool,
 ) -> Result<FailedTransfer, V::Error> {
     let old = records.refund.clone();
     let mut by_hand = old.as_ref().map_or_else(Vec::new, |refund| refund.payouts_by_hand(&records.payment));
@@ -101,6 +121,7 @@ fn undo<V: LedgerView>(
         if due > Rupiah::ZERO {
             refund.reopen(due, paid.plus(covered), by_hand, step.place);
             refund.payout.note_bounce(reference, is_payout);
+            refund.payout.obstacle = needs_clerk.then_some(Obstacle::PayoutBounced).or(refund.payout.obstacle);
         } else if let Some(last) = records.payment.reversals.last() {
             refund.settled = Some(Settlement { reference: last.reference.clone(), place: last.place, at: last.at });
             (refund.payout.parts, refund.payout.revisions) = (by_hand, refund.payout.revisions + 1);

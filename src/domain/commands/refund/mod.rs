@@ -37,7 +37,7 @@ pub(super) fn decide<V: LedgerView>(
     match action {
         RefundStep::OpenDispute { reference } => return Ok(fail_transfer::open_dispute(step, payment, reference)),
         RefundStep::FailTransfer { reference } => {
-            return fail_transfer::decide(view, step, PaidRecords::of(view, payment)?, reference);
+            return fail_transfer::decide(view, step, caller, PaidRecords::of(view, payment)?, reference);
         }
         RefundStep::RecordPayout { number, paid, reference } => {
             return record_payout::decide(view, step, payment, *number, *paid, reference);

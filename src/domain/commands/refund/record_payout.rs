@@ -6,10 +6,10 @@ use crate::domain::commands::{Step, reverse_payment};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{Rupiah, SettlementReference};
-use crate::domain::payment::payout::{AttemptState, PaidPart};
+use crate::domain::payment::payout::AttemptState;
 use crate::domain::payment::refund_command::PaidOut;
-use crate::domain::payment::{Payment, ReversalKind};
-use crate::domain::refund::{Refund, Settlement};
+use crate::domain::payment::{Payment, ReversedAmount};
+use crate::domain::refund::Refund;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -19,10 +19,9 @@ pub(super) fn decide<V: LedgerView>(
     paid: PaidOut,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
-    let name = payment.name.clone();
-    let Some(before) = view.refund(&name)? else { return Ok(Decision::refused(step.place, Refusal::RefundUnknown)) };
+    let Some(before) = view.refund(&payment.name)? else { return Ok(Decision::refused(step.place, Refusal::RefundUnknown)) };
     let mut decision = match paid {
-        PaidOut::Refund(amount) => reverse_payment::decide(view, step, &name, reference, ReversalKind::Refund, amount)?,
+        PaidOut::Refund(amount) => reverse_payment::decide_payout(view, step, payment, reference, amount)?,
         PaidOut::Link(_, amount) => pay_by_link(view, step, payment, &before, amount, reference)?,
     };
     if matches!(decision.reply.outcome, Outcome::Refused(_)) {
@@ -54,7 +53,7 @@ pub(super) fn decide<V: LedgerView>(
 fn pay_by_link<V: LedgerView>(
     view: &V,
     step: Step,
-    payment: Payment,
+    mut payment: Payment,
     refund: &Refund,
     amount: Rupiah,
     reference: &SettlementReference,
@@ -62,17 +61,17 @@ fn pay_by_link<V: LedgerView>(
     if let Some(decision) = settle::repeated(step, &payment, refund, amount, reference) {
         return Ok(decision);
     }
+    if !payment.paid_links.contains(reference) {
+        payment.paid_links.push(reference.clone());
+    }
     if refund.settled.is_some() || amount > refund.amount || payment.has_reversal(reference) {
-        return reverse_payment::decide_second_payout(view, step, payment, reference, amount);
+        return reverse_payment::decide_payout(view, step, payment, reference, ReversedAmount::Part(amount));
     }
-    if amount == refund.amount {
-        return settle::settle(view, step, &payment.name, amount, reference);
-    }
-    let (mut refund, mut totals) = (refund.clone(), view.totals()?);
-    let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
-    refund.payout.parts.push(PaidPart { settlement, amount });
-    refund.payout.revisions += 1;
-    (refund.amount, refund.returned) = (refund.amount.minus(amount), refund.returned.plus(amount));
-    totals.refunded = totals.refunded.plus(amount);
-    Ok(Decision::done(step.place, Outcome::RefundSettled, vec![Change::Refund(refund), Change::Totals(totals)]))
+    let mut decision = if amount == refund.amount {
+        settle::settle(view, step, &payment.name, amount, reference)?
+    } else {
+        settle::settle_part(view, step, refund.clone(), amount, reference)?
+    };
+    decision.changes.insert(0, Change::Payment(payment));
+    Ok(decision)
 }

@@ -7,6 +7,7 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
 use crate::domain::payment::Payment;
+use crate::domain::payment::payout::PaidPart;
 use crate::domain::refund::{Refund, Settlement};
 use crate::planted::RestoreBug;
 
@@ -19,21 +20,43 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     let decision = settle(view, step, payment, amount, reference)?;
-    let is_final = decision.reply.replayed || decision.reply.outcome == Outcome::Refused(Refusal::TransferFailed);
-    let Some(refund) = view.refund(payment)?.filter(|refund| refund.settled.is_none() && !is_final) else {
+    let is_known = matches!(decision.reply.outcome, Outcome::Refused(Refusal::TransferFailed | Refusal::RefundReused { .. }));
+    let Some(mut refund) = view.refund(payment)?.filter(|it| it.settled.is_none() && !decision.reply.replayed && !is_known)
+    else {
         return Ok(decision);
     };
     // A lost history may have paid any refund, also that of a payment which was recorded again.
-    let refusal = if view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active() {
-        Refusal::RecoveryOpen
-    } else if refund.payout.open_attempt().is_some() {
-        Refusal::AttemptOpen
-    } else if refund.payout.claim.is_some_and(|claim| !claim.is_held_by(caller)) {
-        Refusal::RefundClaimed
-    } else {
-        return Ok(decision);
-    };
-    Ok(Decision::refused(step.place, refusal))
+    let is_held = view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active();
+    if let Some(refusal) = other_payer(&refund, caller).or(is_held.then_some(Refusal::RecoveryOpen)) {
+        return Ok(Decision::refused(step.place, refusal));
+    }
+    // More has fallen due since the clerk claimed it.
+    if refund.payout.claim.take().is_some_and(|claim| claim.amount == amount && amount < refund.amount) {
+        return settle_part(view, step, refund, amount, reference);
+    }
+    Ok(decision)
+}
+
+/// Returns why `caller` cannot record a payout of this refund: someone else may be paying it.
+pub(in crate::domain::commands) fn other_payer(refund: &Refund, caller: Option<&Caller>) -> Option<Refusal> {
+    let is_claimed = refund.payout.claim.as_ref().is_some_and(|claim| !claim.is_held_by(caller));
+    refund.payout.open_attempt().map(|_| Refusal::AttemptOpen).or(is_claimed.then_some(Refusal::RefundClaimed))
+}
+
+/// Records a payout of less than is due.
+pub(super) fn settle_part<V: LedgerView>(
+    view: &V,
+    step: Step,
+    mut refund: Refund,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    assert!(amount < refund.amount, "a refund that stays due has an amount");
+    let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
+    refund.settle_part(PaidPart { settlement, amount });
+    let mut totals = view.totals()?;
+    totals.refunded = totals.refunded.plus(amount);
+    Ok(Decision::done(step.place, Outcome::RefundSettled, vec![Change::Refund(refund), Change::Totals(totals)]))
 }
 
 /// Settles whether or not the refund is held, claimed or in flight.
@@ -64,6 +87,7 @@ pub(in crate::domain::commands) fn settle<V: LedgerView>(
     refund.settle(Settlement { reference: reference.clone(), place: step.place, at: step.now });
     let mut totals = view.totals()?;
     totals.count_settlement(&refund);
+    totals.payouts.waits.count(step.level, &refund);
     Ok(Decision::done(step.place, Outcome::RefundSettled, vec![Change::Refund(refund), Change::Totals(totals)]))
 }
 
