@@ -382,6 +382,26 @@ pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
 /// Open orders of the old cluster whose payments it is sent.
 pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
 
+/// Refunds of a run. The provider keeps each charge in memory.
+pub(crate) const REFUNDS_MAX: u32 = 1_000_000;
+/// The nodes' default `refunds.request_timeout`.
+pub(crate) const REFUND_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// The provider's connections, transfers and notifications. No scenario comes near this limit.
+pub(crate) const REFUND_TASKS_MAX: u32 = 1 << 24;
+/// Concurrent notifications of refunds: half of what one node takes from the gateways.
+pub(crate) const REFUND_NOTICES_IN_FLIGHT_MAX: usize = 64;
+/// The first and the longest pause before such a notification is sent again.
+pub(crate) const REFUND_NOTICE_PAUSE_MIN: Duration = Duration::from_millis(50);
+pub(crate) const REFUND_NOTICE_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Set by the protocol.
+pub(crate) const UNPAID_REFUNDS_PAGE: u32 = 1_000;
+/// Concurrent requests for payout links.
+pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 128;
+/// How long the daily cap holds refunds back before the operator lifts it.
+pub(crate) const CAP_LIFTED_AFTER: Duration = Duration::from_secs(1);
+/// A daily cap that no drill reaches.
+pub(crate) const LIFTED_CAP_IDR: i64 = 1_000_000_000_000;
+
 /// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
 pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
 /// Time for a live cluster to become healthy before a run: an election, and a round of the nodes'

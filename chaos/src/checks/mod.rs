@@ -17,7 +17,7 @@
 //!
 //! | module | subject | invariants |
 //! |---|---|---|
-//! | [`ledger`] | durability, serials, money, expiry, restores | V1 to V7, V18, V24, V25, V29 |
+//! | [`ledger`] | serials, money, expiry, restores, refunds | V1 to V7, V18, V24, V25, V29, V30 |
 //! | [`consistency`] | idempotence, effects, linearizability | V8 to V12, V17 |
 //! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
 //! | [`liveness`] | recovery, overload, resource use, bulk loads | V14, V15, V22, V23, V28 |

@@ -77,6 +77,20 @@ impl SecretFiles {
     }
 }
 
+/// The settings with which the nodes call the provider at `address` in place of both gateways.
+pub(super) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
+    let key_file = folder.join("xendit.key");
+    std::fs::write(&key_file, "drill-api-key\n").with_context(|| format!("writing {}", key_file.display()))?;
+    let (address, key_file) = (address.to_string(), key_file.display().to_string());
+    let same_address = address.clone();
+    Ok(toml::toml! {
+        [gateways]
+        midtrans_status_address = address
+        xendit_api_address = same_address
+        xendit_api_key_file = key_file
+    })
+}
+
 /// Renders a node's configuration. `overrides` win key by key. `dial` returns the address at which
 /// this node calls a peer, if that differs from the peer's own. `data` is the data directory.
 pub(super) fn node_file(

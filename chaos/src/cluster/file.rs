@@ -210,6 +210,7 @@ impl ClusterFile {
                 silent.unwrap_or_default()
             );
         }
+        ensure!(scenario.refunds.is_none(), "[refunds] is supported only on nodes that the tool starts itself");
         ensure!(scenario.disaster.is_none(), "a disaster is supported only on nodes that the tool starts itself");
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }

@@ -117,7 +117,7 @@ impl Cluster {
         };
         let serial_key = config::serial_key(seed);
         let secrets = config::SecretFiles::write(&folder.nodes(), &serial_key)?;
-        let overrides = restore::node_settings(scenario, &root)?;
+        let overrides = shared_settings(scenario, &root, &claim)?;
         let name = "drill".to_owned();
         let certificates = Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
         let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
@@ -234,6 +234,11 @@ impl Cluster {
     #[must_use]
     pub fn member_commands(&self) -> Option<&MemberCommands> {
         self.member_commands.as_ref()
+    }
+
+    /// Where local nodes call the gateways, in a scenario with refunds.
+    pub(crate) fn provider_listener(&self) -> Option<&std::net::TcpListener> {
+        self.ports.as_ref().map(|claim| &claim.first)
     }
 
     pub(crate) fn certificates(&self) -> Option<&Certificates> {
@@ -385,6 +390,15 @@ impl Cluster {
         });
         futures_util::future::join_all(kills).await;
     }
+}
+
+/// The scenario's settings for all nodes. With refunds, they call the provider.
+fn shared_settings(scenario: &Scenario, run: &Path, claim: &ports::Claim) -> anyhow::Result<toml::Table> {
+    let mut settings = restore::node_settings(scenario, run)?;
+    if scenario.refunds.is_some() {
+        merge(&mut settings, &config::provider_settings(&run.join("nodes"), claim.first.local_addr()?)?);
+    }
+    Ok(settings)
 }
 
 fn create_node_directory(folder: &RunFolder, node: u16) -> std::io::Result<PathBuf> {

@@ -30,7 +30,8 @@ pub(super) struct Ports {
 /// Reserves a block until it is dropped.
 pub(super) struct Claim {
     pub(super) ports: Vec<Ports>,
-    _first: TcpListener,
+    /// The provider serves its refund APIs here, if the scenario has them.
+    pub(super) first: TcpListener,
 }
 
 /// Finds a free block by binding its ports. Concurrent drills start at different blocks.
@@ -55,7 +56,7 @@ fn claim_block(first: u16, nodes: u16) -> Option<Claim> {
         .chunks_exact(usize::from(PER_NODE))
         .map(|five| Ports { client: five[0], peer: five[1], admin: five[2], metrics: five[3], webhook: five[4] })
         .collect();
-    Some(Claim { ports, _first: claim })
+    Some(Claim { ports, first: claim })
 }
 
 #[cfg(test)]

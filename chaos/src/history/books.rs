@@ -41,4 +41,29 @@ pub enum ProviderStep {
     },
     /// No notification was accepted, and none will be sent any more.
     NoticeLost,
+    /// A node's request for a refund or a payout link arrived, whatever became of it.
+    TransferAsked {
+        key: Text,
+    },
+    /// The provider began a transfer to the buyer. `reference` is its own id of that.
+    TransferAccepted {
+        key: Text,
+        reference: Text,
+        is_link: bool,
+    },
+    TransferPaid {
+        reference: Text,
+    },
+    /// The transfer failed, expired or came back.
+    TransferFailed {
+        reference: Text,
+    },
+    /// A node acknowledged a notification of the transfer.
+    TransferNotified {
+        reference: Text,
+    },
+    /// Something got in the way of a refund, such as `lost_response`.
+    Mishap {
+        kind: Text,
+    },
 }

@@ -202,6 +202,10 @@ pub struct RunFacts {
     /// Each run of `stampede reconcile --apply`. Absent unless the scenario can lose notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reconciliations: Option<Vec<ReconcileRun>>,
+    /// The least count of each kind of refund and mishap that makes V30 conclusive. Empty unless
+    /// the nodes pay refunds.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub required_refunds: BTreeMap<String, u64>,
     /// The plan that the seed produced. It is kept for readers and for shrinking, and is not
     /// checked.
     #[serde(default)]

@@ -56,6 +56,10 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
     if let Some(recovered) = verdict.payments_recovered {
         tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
     }
+    if let Some(refunds) = &verdict.refunds {
+        let paid = format!("{} of {} paid, from the start of the warm-up", grouped(refunds.paid), grouped(refunds.due));
+        tiles.push(("last refund paid", refunds.last_paid(), paid));
+    }
     if let Some(latency) = verdict.latency_ms {
         tiles.push((
             "write latency, p99",
@@ -95,6 +99,10 @@ pub(super) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
             dt { "cluster" } dd { (nodes) " nodes" }
             @if let Some(sizing) = verdict.sizing { dt { "load" } dd { (sizing) } }
             @if let Some(bulk) = verdict.bulk { dt { "bulk load" } dd { (bulk) } }
+            @if let Some(refunds) = &verdict.refunds {
+                dt { "refunds" } dd { (refunds) }
+                dt { "their counts" } dd { @for (kind, count) in &refunds.counts { code { (kind) } " " (grouped(*count)) "; " } }
+            }
             dt { "started" } dd { (wall_time(evidence.facts.started_at_ms)) }
             @if let Some(run_s) = verdict.run_s { dt { "duration" } dd { (run_s) " s" } }
             dt { "checked in" } dd { (duration(float(verdict.judged_in_ms))) }

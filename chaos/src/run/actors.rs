@@ -30,6 +30,8 @@ impl BackgroundActors {
         let policy = scenario.traffic.policy;
         // The length of a run with a bulk load is not known in advance.
         let delay = if scenario.traffic.bulk.is_some() { scenario.phases.warm_up.get() } else { scenario.traffic_length() / 2 };
+        // Refunds of at most half a payment are the ones that a gateway would pay twice.
+        let delay = if scenario.refunds.is_some() { Duration::ZERO } else { delay };
         let operators_market = Arc::clone(market);
         let operator = tokio::spawn(async move {
             let Some(policy) = policy else { return Ok(()) };

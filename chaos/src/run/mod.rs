@@ -7,6 +7,7 @@
 //! replaces the cluster in the middle of a run.
 
 mod actors;
+mod collectors;
 mod disaster;
 pub mod drill;
 mod fsync_probe;

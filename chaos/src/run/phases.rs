@@ -9,11 +9,10 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use futures_util::future::OptionFuture;
 use serde_json::json;
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::actors::BackgroundActors;
+use super::collectors::Collectors;
 use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
@@ -22,7 +21,7 @@ use super::settle::{converge, dead_end, place_fresh_orders, resolve_unknowns, re
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
 use crate::client::{Client, RestShare};
-use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
+use crate::cluster::collect::{self, LogFile};
 use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
 use crate::faults;
 use crate::faults::plan::Plan;
@@ -34,6 +33,7 @@ use crate::run::progress::Progress;
 use crate::scenario::{Disaster, Scenario, Share};
 use crate::traffic::operator;
 use crate::traffic::prefill::Prefill;
+use crate::traffic::refunds::RefundProvider;
 use crate::traffic::{Gauges, Workload};
 
 /// Polling interval for nodes that exited unexpectedly. They are restarted, as by a supervisor.
@@ -67,6 +67,8 @@ pub(super) async fn run_phases(
     let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
     open_all_series(&market, scenario).await?;
 
+    let refunds =
+        RefundProvider::start(&market, scenario, (&cluster.addresses(), cluster.provider_listener()), options.seed).await?;
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     if scenario.traffic.prefill > 0 {
         progress.enter("prefill");
@@ -86,6 +88,7 @@ pub(super) async fn run_phases(
         progress,
         planned: &planned,
         alerts,
+        refunds: refunds.as_deref(),
     };
     let refused = tokio::select! {
         result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
@@ -183,6 +186,7 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
             within_ms: bulk.within.ms(),
         }),
         reconciliations: scenario.traffic.loses_notices().then(Vec::new),
+        required_refunds: scenario.required_refunds(),
         plan: json!({
             "buyers": scenario.buyers(),
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
@@ -222,6 +226,7 @@ struct Phases<'a> {
     progress: &'a Progress,
     planned: &'a Plan,
     alerts: Option<&'a AlertWatch>,
+    refunds: Option<&'a RefundProvider>,
 }
 
 impl Phases<'_> {
@@ -320,6 +325,10 @@ impl Phases<'_> {
         if scenario.traffic.loses_notices() {
             reconcile(&scenario.traffic, self.market, self.cluster, self.folder, epoch_ms, aftermath).await?;
         }
+        if let Some(refunds) = self.refunds {
+            self.progress.enter("refunds");
+            aftermath.note(refunds.wait_paid().await);
+        }
         self.enter("ask", Phase::Ask)?;
         resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
         self.enter("drain", Phase::Drain)?;
@@ -334,6 +343,7 @@ impl Phases<'_> {
 
     /// Saves each replica's ledger, and the rest of the log and its events.
     async fn scan(&self, mut collectors: Collectors, facts: &mut RunFacts, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+        OptionFuture::from(self.refunds.map(RefundProvider::close)).await;
         self.enter("scan", Phase::Scan)?;
         let (log, events) = collectors.stop().await?;
         let mut applied = 0;
@@ -363,68 +373,6 @@ async fn supervise(cluster: &Cluster) -> anyhow::Result<Infallible> {
             }
         }
     }
-}
-
-/// Tasks that collect the nodes' status, log and events during the run.
-pub(super) struct Collectors {
-    stop: watch::Sender<bool>,
-    samples: Vec<JoinHandle<Result<(), HistoryClosed>>>,
-    log: JoinHandle<anyhow::Result<LogTail>>,
-    events: JoinHandle<anyhow::Result<EventTail>>,
-}
-
-impl Collectors {
-    /// Also returns a handle for appending to the log file. Every clone must be dropped before the
-    /// file is finished.
-    fn start(
-        scenario: &Scenario,
-        cluster: &Arc<Cluster>,
-        recorder: &Recorder,
-        folder: &RunFolder,
-    ) -> anyhow::Result<(Self, LogFile)> {
-        let file = LogFile::create(folder).context("creating log.bin")?;
-        let log = LogTail::new(file.clone()).starting_at(first_index(cluster));
-        Ok((Self::following(log, scenario, cluster, recorder, folder)?, file))
-    }
-
-    /// Continues `log`, and watches the events from the beginning.
-    pub(super) fn following(
-        log: LogTail,
-        scenario: &Scenario,
-        cluster: &Arc<Cluster>,
-        recorder: &Recorder,
-        folder: &RunFolder,
-    ) -> anyhow::Result<Self> {
-        let (stop, stopped) = watch::channel(false);
-        let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
-        let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
-        if scenario.bounds.need_footprints() {
-            samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
-        }
-        let log = tokio::spawn(log.follow(Arc::clone(cluster), stopped.clone()));
-        let tail = EventTail::create(folder).context("creating events.bin")?.starting_at(first_index(cluster));
-        let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
-        Ok(Self { stop, samples, log, events })
-    }
-
-    /// Must be called only once.
-    pub(super) async fn stop(&mut self) -> anyhow::Result<(LogTail, EventTail)> {
-        self.stop.send_replace(true);
-        for sample in self.samples.drain(..) {
-            sample.await.context("a status watcher panicked")??;
-        }
-        let readers = async { Ok((join_reader(&mut self.log, "log").await?, join_reader(&mut self.events, "events").await?)) };
-        tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
-    }
-}
-
-/// The index from which the log and its events are collected.
-fn first_index(cluster: &Cluster) -> u64 {
-    cluster.live().map_or(0, |live| live.first_index)
-}
-
-async fn join_reader<T>(reader: &mut JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
-    reader.await.with_context(|| format!("the reader of the {what} panicked"))?
 }
 
 #[cfg(test)]

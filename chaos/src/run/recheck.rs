@@ -7,8 +7,8 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::checks::evidence::{Citations, Evidence, Parts, Scratch, join};
-use crate::checks::ledger::recovery;
 use crate::checks::ledger::restore::{self, OldCluster};
+use crate::checks::ledger::{payouts, recovery};
 use crate::checks::liveness::alerts::AlertHistory;
 use crate::checks::liveness::fault_times::fault_times;
 use crate::checks::liveness::timeline::{self, Acknowledged};
@@ -86,9 +86,12 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
         restore::combine(&mut findings, old, loss.kept_through());
     }
     findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
+    let (paid_once, refunds) = payouts::refunds_are_paid_once(folder, &evidence).unzip();
+    findings.extend(paid_once);
     let alerts = AlertHistory::read(folder)?;
     findings.extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
     let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
+    verdict.refunds = refunds.flatten();
     verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);

@@ -91,7 +91,11 @@ fn lookup_for(request: &Request) -> Option<Request> {
         | Request::SettleRefund { payment, .. }
         | Request::ReversePayment { payment, .. } => Some(Request::GetPayment { payment: payment.clone(), consistency }),
         Request::SetPolicy { .. } => Some(Request::GetPolicy),
-        Request::StampDocument { .. } | Request::CorrectEntry { .. } | Request::RedeemReceipt { .. } => Some(request.clone()),
+        Request::StampDocument { .. }
+        | Request::CorrectEntry { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. } => Some(request.clone()),
         Request::OpenSeries { .. }
         | Request::OpenSeriesWithFloor { .. }
         | Request::GetOrder { .. }

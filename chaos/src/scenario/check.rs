@@ -2,6 +2,7 @@
 
 mod disaster;
 mod parameters;
+mod refunds;
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -27,6 +28,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_rest(scenario)?;
     check_incidents(scenario)?;
     disaster::check(scenario)?;
+    refunds::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
     ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
     ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be at least 1, but is {}", scenario.bounds.p99_factor);

@@ -19,6 +19,7 @@ mod kinds;
 mod limit;
 mod network;
 mod parameters;
+mod refunds;
 mod traffic;
 pub mod units;
 mod when;
@@ -43,6 +44,7 @@ pub use kinds::FaultKind;
 pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
+pub(crate) use refunds::{Mishap, Refunds};
 pub(crate) use traffic::merge;
 pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
 pub use units::{Rate, Share, Size, Span};
@@ -58,7 +60,7 @@ pub use crate::aliases::scenario::*;
 pub(crate) const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 50] = [
+pub const BUILT_IN: [(&str, &str); 52] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -95,6 +97,8 @@ pub const BUILT_IN: [(&str, &str); 50] = [
     ("pause-leader", include_str!("../../scenarios/pause-leader.toml")),
     ("payments-storm", include_str!("../../scenarios/payments-storm.toml")),
     ("power-cut", include_str!("../../scenarios/power-cut.toml")),
+    ("refund-restore", include_str!("../../scenarios/refund-restore.toml")),
+    ("refund-rush", include_str!("../../scenarios/refund-rush.toml")),
     ("restart-all", include_str!("../../scenarios/restart-all.toml")),
     ("restore-beside-old", include_str!("../../scenarios/restore-beside-old.toml")),
     ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
@@ -137,6 +141,8 @@ pub struct Scenario {
     pub faults: Faults,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disaster: Option<Disaster>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) refunds: Option<Refunds>,
     #[serde(default)]
     pub required: Required,
     #[serde(default)]

@@ -374,3 +374,32 @@ fn invalid_bulk_loads_and_repeats_are_rejected() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn invalid_refunds_are_rejected() {
+    let (_, text) = Scenario::load("refund-rush").unwrap();
+    for (from, to, expected) in [
+        ("at_least = 10000", "at_least = 0", "refunds.at_least must be"),
+        ("stall_max = \"45s\"", "stall_max = \"5s\"", "refunds.stall_max must be"),
+        ("low_balance = \"2s\"", "low_balance = \"1min\"", "refunds.low_balance must be"),
+        ("daily_cap_idr = 10000000", "daily_cap_idr = 10000", "refunds.daily_cap_idr must be 60000"),
+        ("bounce = \"2%\"", "bounce = \"60%\"", "refunds.shares.bounce must be at most 50%"),
+        ("bounce = ", "bounces = ", "bounces"),
+        ("settle_refund = \"0%\"", "", "traffic.shares.settle_refund; set that to \"0%\""),
+        ("through_webhook = \"0%\"", "", "traffic.shares.through_webhook"),
+        ("wrong_amount", "reversal", "traffic.shares.reversal"),
+        ("[guards]", "[network]\nback_end = \"switch\"\n[guards]", "cannot reach the provider"),
+    ] {
+        let error = error_of(&text.replace(from, to));
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn refund_scenarios_require_what_they_ask_for() {
+    let required = |name| Scenario::load(name).unwrap().0.required_refunds();
+    let (rush, restore) = (required("refund-rush"), required("refund-restore"));
+    assert_eq!((rush["due"], rush["lost_response"], rush["bounce"], rush["daily_cap"], rush.len()), (10_000, 1, 1, 1, 17));
+    assert!(restore.contains_key("lost_and_looked_up") && !restore.contains_key("bounce"), "{restore:?}");
+    assert!(required("smoke").is_empty());
+}

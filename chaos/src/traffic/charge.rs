@@ -6,6 +6,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::incidents::Reversal;
+use super::refunds::Method;
 use crate::client::{Gateway, Transport};
 use crate::history::{OrderId, PaymentDetails, PaymentName, Request};
 use crate::model::order_text;
@@ -27,6 +28,8 @@ pub struct Charge {
     pub amount_idr: i64,
     pub fee_idr: i64,
     pub has_second_id: bool,
+    /// Only in a scenario with refunds.
+    pub(super) method: Option<&'static Method>,
     pub notice_delay_ms: u64,
     /// Sent twice at once, to two nodes.
     pub concurrent: bool,
@@ -98,6 +101,7 @@ impl Charge {
             amount_idr,
             fee_idr: 0,
             has_second_id: false,
+            method: None,
             notice_delay_ms: 0,
             concurrent: false,
             repeat_after_ms: None,
@@ -113,9 +117,15 @@ impl Charge {
         self.payment.gateway == gateway.name()
     }
 
+    /// At Midtrans, this is the id of the transaction.
+    pub(super) fn second_id(&self) -> String {
+        second_id(&self.payment)
+    }
+
     fn report(&self, payment: PaymentName, amount_idr: i64) -> Request {
-        let other_ids = self.has_second_id.then(|| format!("{}-b", payment.payment_id).into()).into_iter().collect();
-        let details = PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id: None }.stated();
+        let other_ids = self.has_second_id.then(|| second_id(&payment).into()).into_iter().collect();
+        let method = self.method.map(|method| method.name.into());
+        let details = PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id: None, method }.stated();
         Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
@@ -141,6 +151,10 @@ impl Charge {
     pub fn notice_with_other_body(&self) -> Request {
         self.report(self.payment.clone(), self.amount_idr + WRONG_BY_IDR)
     }
+}
+
+fn second_id(payment: &PaymentName) -> String {
+    format!("{}-b", payment.payment_id)
 }
 
 /// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order

@@ -17,6 +17,7 @@ pub mod operator;
 pub mod plan;
 pub(crate) mod prefill;
 pub mod provider;
+pub(crate) mod refunds;
 pub(crate) mod restore;
 pub mod retry;
 mod statement;
@@ -78,6 +79,10 @@ impl Workload {
     #[must_use]
     pub fn history_is_closed(&self) -> bool {
         self.history_closed.load(Ordering::Relaxed)
+    }
+
+    fn is_after_disaster(&self) -> bool {
+        self.records.as_ref().is_some_and(|records| !records.is_before_disaster())
     }
 
     pub(crate) fn note_closed(&self, result: Result<(), HistoryClosed>) {

@@ -7,6 +7,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use super::incidents::{Incident, draw_incidents};
+use super::refunds::make_refundable;
 use crate::history::{Digest, OrderId, Request, SeriesCode, Text};
 use crate::limits;
 use crate::scenario::arrivals::draw;
@@ -131,7 +132,11 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
         incident: None,
     };
     let buyer = use_stamps(buyer, scenario, &mut rng);
-    draw_incidents(buyer, amount_idr, traffic, &mut rng)
+    let mut buyer = draw_incidents(buyer, amount_idr, traffic, &mut rng);
+    if scenario.refunds.is_some() {
+        make_refundable(&mut buyer, &mut rng);
+    }
+    buyer
 }
 
 /// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they

@@ -18,6 +18,7 @@ use crate::history::{HistoryClosed, Outcome, PaymentName, ProviderEvent, Provide
 use crate::scenario::Scenario;
 use crate::traffic::Workload;
 use crate::traffic::charge::{Charge, Loss};
+use crate::traffic::refunds::Accounts;
 use crate::traffic::retry::{Backoff, PendingRequest, retry_purpose};
 use crate::traffic::statement::Statement;
 use crate::util::hash::Set;
@@ -34,6 +35,8 @@ pub struct Provider {
     /// How long each notification is withheld during a provider fault.
     trouble: watch::Sender<Option<Duration>>,
     pub(crate) statement: Statement,
+    /// Empty unless the nodes pay refunds.
+    pub(super) accounts: Accounts,
     /// Payments with an incident. A payout by the clerk would race with its steps.
     kept_from_clerk: Mutex<Set<PaymentName>>,
 }
@@ -61,6 +64,7 @@ impl Default for Provider {
             next_session: AtomicU32::new(FIRST_SESSION),
             trouble: watch::Sender::new(None),
             statement: Statement::default(),
+            accounts: Accounts::default(),
             kept_from_clerk: Mutex::default(),
         }
     }
@@ -89,6 +93,7 @@ impl Provider {
             recorded = recorded.and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
         }
         self.statement.note_charge(&charge, charged_ns);
+        self.accounts.open(&charge);
         let may_notify = recorded.is_ok();
         market.note_closed(recorded);
         if may_notify {

@@ -45,8 +45,12 @@ impl Statement {
     }
 
     pub(super) fn note_reversal(&self, charge: &Charge, reversal: &Reversal) {
+        self.note_return(charge, reversal.amount_idr, reversal.kind);
+    }
+
+    pub(super) fn note_return(&self, charge: &Charge, amount_idr: i64, kind: ReversalKind) {
         if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
-            (row.returned_idr, row.kind) = (row.returned_idr + reversal.amount_idr, Some(reversal.kind));
+            (row.returned_idr, row.kind) = (row.returned_idr + amount_idr, Some(kind));
         }
     }
 

@@ -19,6 +19,7 @@ mod installed;
 mod lost_writes;
 mod networks;
 mod real_drill;
+mod refunds;
 mod rest;
 mod run_tool;
 mod scenarios_hold;

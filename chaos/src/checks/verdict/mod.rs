@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::failures_2024::{Failure2024, failures_2024};
+use crate::checks::ledger::payouts::RefundResults;
 use crate::checks::live::{Narrowed, narrowed};
 use crate::checks::liveness::alerts::AlertSpan;
 use crate::checks::liveness::bulk::BulkResult;
@@ -149,6 +150,9 @@ pub struct Verdict {
     /// Present for a run with a bulk load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bulk: Option<BulkResult>,
+    /// Present if the nodes paid refunds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) refunds: Option<RefundResults>,
     /// Number of faults of each kind that took effect.
     pub faults: BTreeMap<String, u64>,
     pub leader_kills: u64,
@@ -271,6 +275,7 @@ impl Verdict {
             payments_recovered: facts.reconciliations.as_ref().map(|_| shard_results.payments_recovered),
             sizing: facts.sizing,
             bulk: shard_results.bulk.result(evidence),
+            refunds: None,
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),

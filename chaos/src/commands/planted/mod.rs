@@ -14,7 +14,8 @@ use anyhow::ensure;
 
 use crate::checks::invariant::Invariant::{
     AfterRestore, DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity,
-    NoEffect, Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
+    NoEffect, Notifications, RaftSafety, Reconciliation, Recovery, RefundsPaidOnce, ReplicasAgree, Restore, SerialAccounting,
+    UniqueSerials,
 };
 use crate::checks::verdict::{Exit, FailOn};
 use crate::cluster::{Binaries, Nodes, remove_data};
@@ -30,7 +31,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 18;
+pub const CLEAN_RUNS: u64 = 20;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -46,7 +47,7 @@ pub struct PlantedBug {
 const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.id()];
 
 /// The bugs that a drill can find. The simulation and the storage tests find the others.
-pub const PLANTED_BUGS: [PlantedBug; 34] = [
+pub const PLANTED_BUGS: [PlantedBug; 35] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -195,11 +196,17 @@ pub const PLANTED_BUGS: [PlantedBug; 34] = [
     PlantedBug { number: 41, what: "restores below the ceiling", scenario: "restore-from-backup", breaks: &[Restore.id()] },
     PlantedBug { number: 42, what: "ignores a restore's mark", scenario: "restore-beside-old", breaks: &[Restore.id()] },
     PlantedBug { number: 43, what: "ignores an archive that is ahead", scenario: "revert-all-disks", breaks: &[Restore.id()] },
+    PlantedBug {
+        number: 44,
+        what: "sends a refund again without a look-up",
+        scenario: "refund-rush",
+        breaks: &[RefundsPaidOnce.id()],
+    },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 18] = [
+const CLEAN_SCENARIOS: [&str; 20] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -218,6 +225,8 @@ const CLEAN_SCENARIOS: [&str; 18] = [
     "restore-beside-old",
     "restore-twice",
     "revert-all-disks",
+    "refund-rush",
+    "refund-restore",
 ];
 
 pub struct Options {

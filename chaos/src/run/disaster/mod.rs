@@ -25,7 +25,7 @@ use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
 use super::RunProblems;
-use super::phases::Collectors;
+use super::collectors::Collectors;
 use crate::cluster::collect::{LogTail, audit};
 use crate::cluster::{AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through};
 use crate::history::restore::RecoveryFacts;

@@ -187,13 +187,17 @@ pub(crate) fn write_statement<'a>(market: &'a Workload, path: &Path, epoch_ms: u
     Ok(left.into_iter().map(expect).collect::<Result<_, _>>()?)
 }
 
-/// Writes the file of the clerk's payouts, unless there is none. Returns whether it did.
+/// Writes the file of the clerk's payouts and the paid links, unless there is none. Returns whether
+/// it did. Refunds by API are left out, so that the leader has to find them.
 ///
 /// # Errors
 /// The file cannot be written.
 pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
     let (mut text, mut listed) = ("payment,amount,reference,status\n".to_owned(), Set::default());
-    for Payout { payment, amount_idr, reference } in &records(market)?.journal.lock().payouts {
+    let mut payouts = records(market)?.journal.lock().payouts.clone();
+    let links = market.provider.accounts.paid_links().into_iter();
+    payouts.extend(links.map(|(payment, amount_idr, reference)| Payout { payment, amount_idr, reference }));
+    for Payout { payment, amount_idr, reference } in payouts {
         // The command would refuse the whole file for a second payout, which V29 reports.
         if listed.insert(payment.clone()) {
             writeln!(text, "{}/{},{amount_idr},{reference},success", payment.gateway, payment.payment_id)?;

@@ -1,0 +1,126 @@
+//! The committed attempts, from the event streams. Unlike the log, those have no refused command.
+
+use std::io;
+use std::path::Path;
+
+use crate::history::{DelimitedReader, PaymentName, RunFolder, wire};
+use crate::proto::admin::ledger_event::Event;
+use crate::proto::admin::refund_command::Command;
+use crate::proto::admin::{LedgerEntry, RefundCommand, WatchLedgerResponse};
+use crate::util::hash::{Map, Set};
+
+/// The start of a payout link's key, which the link's number follows.
+const LINK_KEY_PREFIX: &str = "stampede-refund-";
+
+/// What one key stands for: an attempt at a refund API, or a payout link.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(super) struct AttemptId {
+    pub(super) payment: PaymentName,
+    is_link: bool,
+    number: u32,
+}
+
+impl AttemptId {
+    /// Any other key than a link's ends with the number of its attempt.
+    pub(super) fn of_key(payment: &PaymentName, key: &str) -> Option<Self> {
+        let link = key.strip_prefix(LINK_KEY_PREFIX);
+        let number = link.map_or_else(|| key.rsplit('-').next(), |rest| rest.split('-').next())?.parse().ok()?;
+        Some(Self { payment: payment.clone(), is_link: link.is_some(), number })
+    }
+}
+
+/// A `Start` or a `Resend`.
+#[derive(Clone)]
+pub(super) struct Permit {
+    pub(super) attempt: AttemptId,
+    pub(super) amount_idr: i64,
+    pub(super) is_start: bool,
+    /// A restore lost it.
+    pub(super) is_lost: bool,
+    pub(super) log_index: u64,
+    pub(super) time_ms: i64,
+    /// The daily cap that was in force.
+    pub(super) cap_idr: i64,
+}
+
+#[derive(Default)]
+pub(super) struct Attempts {
+    /// Those of each history, in the order of its log.
+    pub(super) permits: Vec<Permit>,
+    /// The attempts that were started before a restore's recovery point.
+    pub(super) kept: Set<AttemptId>,
+    /// The index of the last event of the surviving history.
+    pub(super) last_index: u64,
+}
+
+/// The state of one history's ledger, as far as a permit depends on it.
+#[derive(Clone, Default)]
+struct Terms {
+    cap_idr: i64,
+    latest: Map<PaymentName, (AttemptId, i64)>,
+}
+
+impl Attempts {
+    /// `kept_through` is the recovery point of the run's restore, if it had one.
+    pub(super) fn read(folder: &RunFolder, kept_through: Option<u64>) -> io::Result<Self> {
+        let old = if kept_through.is_some() { entries(&folder.old_events())? } else { Vec::new() };
+        Ok(Self::of(&old, kept_through.unwrap_or(0), &entries(&folder.events())?))
+    }
+
+    pub(super) fn of(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
+        let (mut attempts, mut terms) = (Self::default(), Terms::default());
+        let (kept, lost) = old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));
+        attempts.follow(kept, &mut terms, false);
+        attempts.kept = attempts.permits.iter().map(|permit| permit.attempt.clone()).collect();
+        attempts.follow(lost, &mut terms.clone(), true);
+        attempts.follow(&new[new.partition_point(|entry| entry.log_index <= kept_through)..], &mut terms, false);
+        attempts.last_index = new.last().map_or(kept_through, |entry| entry.log_index);
+        attempts
+    }
+
+    fn follow(&mut self, entries: &[LedgerEntry], terms: &mut Terms, is_lost: bool) {
+        for entry in entries {
+            for event in &entry.events {
+                if let Some(Event::RefundStep(step)) = &event.event
+                    && let Some(((attempt, amount_idr), is_start)) = terms.apply(step)
+                {
+                    let (log_index, time_ms, cap_idr) = (entry.log_index, entry.ledger_time_ms, terms.cap_idr);
+                    self.permits.push(Permit { attempt, amount_idr, is_start, is_lost, log_index, time_ms, cap_idr });
+                }
+            }
+        }
+    }
+}
+
+impl Terms {
+    /// Returns the attempt and the amount for which `step` permits a request, and whether it starts
+    /// that attempt.
+    fn apply(&mut self, step: &RefundCommand) -> Option<((AttemptId, i64), bool)> {
+        if let Some(Command::SetPolicy(policy)) = &step.command {
+            self.cap_idr = policy.daily_cap_idr;
+        }
+        let payment = wire::payment_name(step.payment.as_ref()?);
+        match step.command.as_ref()? {
+            Command::Start(start) => {
+                let (is_link, number) = if start.link > 0 { (true, start.link) } else { (false, start.number) };
+                let started = (AttemptId { payment: payment.clone(), is_link, number }, start.amount_idr);
+                self.latest.insert(payment, started.clone());
+                Some((started, true))
+            }
+            Command::Resend(_) => Some((self.latest.get(&payment)?.clone(), false)),
+            _ => None,
+        }
+    }
+}
+
+/// The entries of a stream, each without its other events.
+fn entries(path: &Path) -> io::Result<Vec<LedgerEntry>> {
+    let mut entries = Vec::new();
+    for message in DelimitedReader::<WatchLedgerResponse>::open(path)? {
+        if let Some(mut entry) = message?.entry {
+            entry.events.retain(|it| matches!(it.event, Some(Event::RefundStep(_))));
+            entries.push(entry);
+        }
+    }
+    Ok(entries)
+}

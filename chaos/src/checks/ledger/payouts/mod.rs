@@ -1,0 +1,193 @@
+//! V30: by the provider's books, the nodes pay each refund exactly once.
+//!
+//! Three records are compared: the provider's `books`, the `attempts` that the event stream shows
+//! as committed, and the `refunds` of a final scan. V21 and V1 vouch for the last two. The books
+//! span a restore, because money that a lost history paid is still with its buyer.
+
+mod attempts;
+mod books;
+mod refunds;
+mod results;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+
+use self::attempts::{AttemptId, Attempts};
+use self::books::{Books, Transfer};
+use self::refunds::Recorded;
+pub(crate) use self::results::RefundResults;
+use crate::checks::{Evidence, Finding, Invariant};
+use crate::history::{HistoryReader, PaymentName, Phase, RunFolder};
+use crate::util::hash::{Map, Set};
+
+const HOUR_MS: i64 = 60 * 60 * 1_000;
+
+struct Observed {
+    books: Books,
+    attempts: Attempts,
+    ledger: Map<PaymentName, Recorded>,
+    /// The time from the last export of a destroyed cluster until its restore. Empty without one.
+    unexported_ns: Range<u64>,
+}
+
+/// Returns `None` unless the scenario has the nodes pay refunds.
+pub(crate) fn refunds_are_paid_once(folder: &RunFolder, evidence: &Evidence) -> Option<(Finding, Option<RefundResults>)> {
+    let required = Some(&evidence.facts.required_refunds).filter(|required| !required.is_empty())?;
+    Some(match Observed::read(folder, evidence) {
+        Ok(seen) => {
+            let results = RefundResults::of(&seen, evidence.phase_start(Phase::WarmUp), evidence.facts.started_at_ms);
+            (check(&seen, &results.counts, required), Some(results))
+        }
+        Err(cause) => {
+            let mut finding = Finding::of(Invariant::RefundsPaidOnce);
+            finding.mark_inconclusive(format!("the evidence is incomplete: {cause}"));
+            (finding, None)
+        }
+    })
+}
+
+impl Observed {
+    fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Self> {
+        if evidence.history_is_cut {
+            return Err(io::Error::other("the history is truncated"));
+        }
+        let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
+        let (node, scan) = furthest.ok_or_else(|| io::Error::other("no replica was scanned"))?;
+        let restore = evidence.loss.as_ref().map(|loss| &loss.restore);
+        let attempts = Attempts::read(folder, restore.map(|restore| restore.announced.kept_through))?;
+        let ledger = refunds::read(&folder.scan(*node))?;
+        // Otherwise the attempts that the watcher missed would look uncommitted.
+        if let Some(index) = ledger.values().map(|it| it.paid_index).max().filter(|index| *index > attempts.last_index) {
+            let scanned = scan.header.applied_index;
+            return Err(io::Error::other(format!("the events end before index {index} of {scanned}")));
+        }
+        let books = Books::of(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
+        let unexported_ns = restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
+        Ok(Self { books, attempts, ledger, unexported_ns })
+    }
+
+    /// Whether a history that a restore lost began this transfer.
+    fn is_of_lost_history(&self, transfer: &Transfer) -> bool {
+        let is_kept = transfer.attempt().is_some_and(|attempt| self.attempts.kept.contains(&attempt));
+        transfer.accepted_ns < self.unexported_ns.end && !is_kept
+    }
+}
+
+fn check(seen: &Observed, counts: &BTreeMap<String, u64>, required: &BTreeMap<String, u64>) -> Finding {
+    let mut finding = Finding::of(Invariant::RefundsPaidOnce);
+    for (payment, transfers) in &seen.books.transfers {
+        finding.checked += transfers.len() as u64;
+        let overpaid = || transfers.iter().find_map(|transfer| overpayment(seen, transfer));
+        if let Some(fault) = double_payment(transfers).or_else(overpaid) {
+            finding.violated(&[], None, || format!("payment {} {fault}", payment.payment_id));
+        }
+    }
+    requests_were_committed(seen, &mut finding);
+    cap_holds(seen, &mut finding);
+    for (payment, recorded) in &seen.ledger {
+        if let Some(fault) = difference(seen, payment, recorded) {
+            finding.violated(&[], None, || format!("payment {} {fault}", payment.payment_id));
+        }
+        finding.checked += u64::from(recorded.owed_idr > 0);
+    }
+    for (kind, least) in required {
+        let count = counts.get(kind).copied().unwrap_or(0);
+        if count < *least {
+            finding.mark_inconclusive(format!("the count of `{kind}` is {count}, but the scenario needs at least {least}"));
+        }
+    }
+    finding.conclude()
+}
+
+/// A second transfer is right only if the first had come back by then.
+fn double_payment(transfers: &[Transfer]) -> Option<String> {
+    transfers.iter().find_map(|second| {
+        let is_first = |first: &&Transfer| first.reference != second.reference && first.is_paid_at(second.paid_ns);
+        let first = transfers.iter().find(is_first)?;
+        Some(format!("was refunded twice, by {first} and by {second}"))
+    })
+}
+
+/// A transfer that failed counts too, because only luck kept its money.
+fn overpayment(seen: &Observed, transfer: &Transfer) -> Option<String> {
+    let received_idr = seen.books.charged.get(&transfer.payment).copied().unwrap_or(0);
+    if transfer.amount_idr > received_idr {
+        return Some(format!("brought in {received_idr}, but was refunded by {transfer}"));
+    }
+    let recorded = seen.ledger.get(&transfer.payment).filter(|recorded| recorded.is_automatic);
+    let owed_idr = recorded.map_or(0, |recorded| recorded.owed_idr);
+    // What a lost history owed is known only from its attempts, which the requests must match.
+    (transfer.amount_idr > owed_idr && !seen.is_of_lost_history(transfer))
+        .then(|| format!("is owed {owed_idr} automatically, but was refunded by {transfer}"))
+}
+
+/// Each `Start` and each `Resend` permits one request for its amount.
+fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
+    let mut permitted: Map<(AttemptId, i64), u64> = Map::default();
+    for permit in &seen.attempts.permits {
+        *permitted.entry((permit.attempt.clone(), permit.amount_idr)).or_default() += 1;
+    }
+    for request in seen.books.requests.iter().filter(|request| !seen.unexported_ns.contains(&request.at_ns)) {
+        finding.checked += 1;
+        let (id, key, amount_idr) = (&request.payment.payment_id, &request.key, request.amount_idr);
+        match AttemptId::of_key(&request.payment, key).and_then(|attempt| permitted.get_mut(&(attempt, amount_idr))) {
+            Some(left @ 1..) => *left -= 1,
+            _ => finding.violated(&[], None, || {
+                format!("payment {id}: no committed attempt permitted a request for {amount_idr} with the key {key}")
+            }),
+        }
+    }
+}
+
+/// Only transfers that never failed count, because the ledger may take the others back. A lost
+/// history had a cap of its own.
+fn cap_holds(seen: &Observed, finding: &mut Finding) {
+    let transfers = seen.books.transfers.values().flatten().filter(|transfer| transfer.failed_ns.is_none());
+    let mut uncounted: Set<AttemptId> = transfers.filter_map(Transfer::attempt).collect();
+    // The key of a link that the provider never saw is used again, so its last start made it.
+    let starts = seen.attempts.permits.iter().rev().filter(|permit| permit.is_start && !permit.is_lost);
+    let starts: Vec<_> = starts.filter(|start| uncounted.remove(&start.attempt)).collect();
+    let mut spent: BTreeMap<i64, i64> = BTreeMap::new();
+    for start in starts.into_iter().rev() {
+        finding.checked += 1;
+        // A day ends at midnight in Jakarta, which is UTC+7.
+        let spent_idr = spent.entry((start.time_ms + 7 * HOUR_MS) / (24 * HOUR_MS)).or_default();
+        *spent_idr += start.amount_idr;
+        if *spent_idr > start.cap_idr {
+            finding.violated(&[], Some(start.log_index), || {
+                let id = &start.attempt.payment.payment_id;
+                format!("payment {id} took the day's refunds to {spent_idr}, above the cap of {}", start.cap_idr)
+            });
+        }
+    }
+}
+
+/// Compares the end of the ledger with the end of the books.
+fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Option<String> {
+    let paid: Vec<&Transfer> = seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid()).collect();
+    let paid_idr: i64 = paid.iter().map(|transfer| transfer.amount_idr).sum();
+    // Such a refund is not due in this history. Only an operator's payout file could record it.
+    if recorded.paid_idr == 0 && !recorded.is_automatic && paid.iter().all(|transfer| seen.is_of_lost_history(transfer)) {
+        return None;
+    }
+    if paid_idr != recorded.paid_idr {
+        return Some(format!("got {paid_idr} back by the provider's books, but {} by the ledger", recorded.paid_idr));
+    }
+    // Midtrans reports running totals, which need not name a transfer.
+    let is_named = |transfer: &&&Transfer| transfer.is_link || payment.gateway != "midtrans";
+    if let Some(unknown) = paid.iter().filter(is_named).find(|transfer| !recorded.references.contains(&transfer.reference)) {
+        return Some(format!("was refunded by {unknown}, but the ledger names {:?}", recorded.references));
+    }
+    if !recorded.is_automatic {
+        return None;
+    }
+    match (paid_idr >= recorded.owed_idr, recorded.is_settled) {
+        (true, true) => None,
+        (true, false) => Some("was refunded, but its refund is still due".to_owned()),
+        (false, true) => Some(format!("got {paid_idr} back, but its refund of {} is settled", recorded.owed_idr)),
+        (false, false) => Some(format!("is owed {}, which was never paid: {}", recorded.owed_idr, recorded.whereabouts)),
+    }
+}

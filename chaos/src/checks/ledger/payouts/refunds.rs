@@ -1,0 +1,76 @@
+//! What a final scan says about the money that each payment's buyer is owed and has got back.
+
+use std::io;
+use std::path::Path;
+
+use crate::history::{DelimitedReader, PaymentName, Text, wire};
+use crate::proto::admin::ScanLedgerResponse;
+use crate::proto::admin::scan_ledger_response::Item;
+use crate::proto::v1::{self, Payment, Refund, RefundReason};
+use crate::util::hash::Map;
+
+#[derive(Debug, Default)]
+pub(super) struct Recorded {
+    /// The whole refund, whether or not it is paid.
+    pub(super) owed_idr: i64,
+    /// It has a refund, and no clerk need check that first.
+    pub(super) is_automatic: bool,
+    pub(super) due_at_ms: i64,
+    pub(super) is_settled: bool,
+    /// The log index of the settlement, or 0.
+    pub(super) paid_index: u64,
+    /// The sum and the references of its reversals and settlements.
+    pub(super) paid_idr: i64,
+    pub(super) references: Vec<Text>,
+    /// Where an unpaid refund is stuck.
+    pub(super) whereabouts: String,
+}
+
+impl Recorded {
+    pub(super) fn of(payment: &Payment, refund: Option<&Refund>) -> Self {
+        let mut recorded = Self::default();
+        for reversal in &payment.reversals {
+            recorded.add(&reversal.reference, reversal.amount_idr);
+        }
+        let Some(refund) = refund else { return recorded };
+        let parts = refund.parts.iter().map(|part| (&part.settlement, part.amount_idr));
+        for (settlement, amount_idr) in parts.chain([(&refund.settled, refund.amount_idr)]) {
+            settlement.iter().for_each(|settlement| recorded.add(&settlement.reference, amount_idr));
+        }
+        Self {
+            owed_idr: refund.amount_idr + refund.returned_idr,
+            is_automatic: refund.reason() != RefundReason::OrderUnknown,
+            due_at_ms: refund.due_at_ms,
+            is_settled: refund.settled.is_some(),
+            paid_index: refund.settled.as_ref().and_then(|settled| settled.position).map_or(0, |place| place.log_index),
+            whereabouts: format!("state {:?}, obstacle {:?}, attempt {:?}", refund.state(), refund.obstacle, refund.attempt),
+            ..recorded
+        }
+    }
+
+    /// A reversal that settles the refund is also its settlement, and counts once.
+    fn add(&mut self, reference: &str, amount_idr: i64) {
+        if !self.references.iter().any(|known| known == reference) {
+            self.paid_idr += amount_idr;
+            self.references.push(reference.into());
+        }
+    }
+}
+
+/// Every payment of a scan.
+pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
+    let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
+    let (mut payments, mut refunds) = (Vec::new(), Map::default());
+    for message in DelimitedReader::<ScanLedgerResponse>::open(scan)? {
+        match message?.item {
+            Some(Item::Payment(payment)) => payments.extend(name(&payment.name).map(|name| (name, payment))),
+            Some(Item::Refund(refund)) => refunds.extend(name(&refund.payment).map(|name| (name, refund))),
+            _ => {}
+        }
+    }
+    let recorded = |(name, payment): (PaymentName, Payment)| {
+        let recorded = Recorded::of(&payment, refunds.get(&name));
+        (name, recorded)
+    };
+    Ok(payments.into_iter().map(recorded).collect())
+}

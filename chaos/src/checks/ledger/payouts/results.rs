@@ -1,0 +1,72 @@
+//! The figures of a run's refunds, for the summary, `verdict.json` and the report.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Observed;
+use super::books::Transfer;
+use crate::util::stats::{MS, Spread, duration, float, grouped};
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct RefundResults {
+    /// The refunds that the nodes are to pay, and those of them that the provider's books show as
+    /// paid.
+    pub(crate) due: u64,
+    pub(crate) paid: u64,
+    pub(crate) paid_idr: i64,
+    /// From the start of the warm-up until the provider paid the last one. `None` unless all are
+    /// paid.
+    pub(crate) last_paid_ms: Option<u64>,
+    /// From the time at which each fell due until the provider paid it.
+    pub(crate) due_to_paid_ms: Option<Spread>,
+    /// The number of each kind of refund and mishap.
+    pub(crate) counts: BTreeMap<String, u64>,
+}
+
+impl RefundResults {
+    /// `epoch_ms` is the Unix time at which the run's clock started.
+    pub(super) fn of(seen: &Observed, warm_up_ns: Option<u64>, epoch_ms: u64) -> Self {
+        let (mut counts, mut waits_ms) = (seen.books.mishaps.clone(), Vec::new());
+        let (mut due, mut paid_idr, mut last_ns) = (0, 0, None);
+        for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic) {
+            due += 1;
+            let Some(transfer) = seen.books.transfers_of(payment).iter().find(|transfer| transfer.is_paid()) else { continue };
+            (paid_idr, last_ns) = (paid_idr + transfer.amount_idr, last_ns.max(transfer.paid_ns));
+            let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
+            waits_ms.push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
+            kinds(seen, transfer).for_each(|kind| *counts.entry(kind.to_owned()).or_default() += 1);
+        }
+        counts.insert("due".to_owned(), due);
+        let paid = waits_ms.len() as u64;
+        let last_paid_ms = last_ns.zip(warm_up_ns).map(|(last_ns, from_ns)| last_ns.saturating_sub(from_ns).div_ceil(MS));
+        let last_paid_ms = last_paid_ms.filter(|_| paid == due);
+        Self { due, paid, paid_idr, last_paid_ms, due_to_paid_ms: Spread::of(waits_ms), counts }
+    }
+
+    /// The time until the last refund was paid, in words.
+    pub(crate) fn last_paid(&self) -> String {
+        self.last_paid_ms.map_or_else(|| "never".to_owned(), |ms| duration(float(ms)))
+    }
+}
+
+/// The counts to which a paid transfer adds.
+fn kinds<'a>(seen: &Observed, transfer: &'a Transfer) -> impl Iterator<Item = &'a str> {
+    let channel = if transfer.is_link { "link" } else { transfer.payment.gateway.as_str() };
+    let is_whole = seen.books.charged.get(&transfer.payment) == Some(&transfer.amount_idr);
+    // No notification told the restored cluster of it, so its leader had to ask.
+    let is_looked_up =
+        !transfer.is_link && seen.is_of_lost_history(transfer) && transfer.notified_ns < Some(seen.unexported_ns.end);
+    [channel, if is_whole { "whole" } else { "partial" }].into_iter().chain(is_looked_up.then_some("lost_and_looked_up"))
+}
+
+impl fmt::Display for RefundResults {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} paid", grouped(self.paid), grouped(self.due))?;
+        if self.last_paid_ms.is_some() {
+            write!(f, ", the last {} after the warm-up began", self.last_paid())?;
+        }
+        self.due_to_paid_ms.map_or(Ok(()), |waits| write!(f, "; from due to paid: {}", waits.durations()))
+    }
+}

@@ -1,0 +1,240 @@
+//! Tests of V30: a correct run, and one violation of each rule.
+
+use super::*;
+use crate::checks::fixtures::ORDER;
+use crate::history::{ProviderEvent, ProviderStep, Record};
+use crate::proto::admin::ledger_event::Event;
+use crate::proto::admin::refund_command::{Command, Resend, Start};
+use crate::proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
+use crate::proto::v1::{self, Payment, Refund, RefundReason, Reversal, Settlement};
+use crate::util::stats::MS;
+
+const CHARGED_IDR: i64 = 20_000;
+const OWED_IDR: i64 = 10_000;
+const DAY_MS: i64 = 24 * HOUR_MS;
+
+/// The events of the books follow each other by one millisecond.
+struct Run {
+    books: Vec<(&'static str, i64, ProviderStep)>,
+    /// The entries that a restore lost. The first [`Self::restored_after`] events are older.
+    lost: Vec<LedgerEntry>,
+    restored_after: u64,
+    entries: Vec<LedgerEntry>,
+    ledger: BTreeMap<&'static str, (Payment, Option<Refund>)>,
+    required: BTreeMap<String, u64>,
+}
+
+fn name(id: &str) -> PaymentName {
+    PaymentName { gateway: "xendit".into(), payment_id: id.into() }
+}
+
+fn entry(id: &str, command: Command) -> LedgerEntry {
+    let payment = Some(v1::PaymentName { gateway: "xendit".into(), payment_id: id.into() });
+    let event = Some(Event::RefundStep(RefundCommand { payment, command: Some(command) }));
+    LedgerEntry { log_index: 1, events: vec![LedgerEvent { offset: 0, event }], ..LedgerEntry::default() }
+}
+
+fn cap(daily_cap_idr: i64) -> LedgerEntry {
+    entry("", Command::SetPolicy(RefundPolicy { daily_cap_idr, ..RefundPolicy::default() }))
+}
+
+fn start(id: &str, number: u32, link: u32) -> LedgerEntry {
+    entry(id, Command::Start(Start { number, link, amount_idr: OWED_IDR }))
+}
+
+fn refund(settled_as: Option<&str>) -> Option<Refund> {
+    let settled = settled_as.map(|reference| Settlement { reference: reference.into(), ..Settlement::default() });
+    Some(Refund { amount_idr: OWED_IDR, reason: RefundReason::Void.into(), settled, ..Refund::default() })
+}
+
+fn reversed(reference: &str) -> (Payment, Option<Refund>) {
+    let reversals = vec![Reversal { reference: reference.into(), amount_idr: OWED_IDR, ..Reversal::default() }];
+    (Payment { reversals, ..Payment::default() }, refund(Some(reference)))
+}
+
+impl Run {
+    fn ask(&mut self, id: &'static str, key: &str) {
+        self.books.push((id, OWED_IDR, ProviderStep::TransferAsked { key: key.into() }));
+    }
+
+    fn pay(&mut self, id: &'static str, key: &str, reference: &str) {
+        self.ask(id, key);
+        let is_link = key.starts_with("stampede-refund-");
+        self.books.push((
+            id,
+            OWED_IDR,
+            ProviderStep::TransferAccepted { key: key.into(), reference: reference.into(), is_link },
+        ));
+        self.books.push((id, OWED_IDR, ProviderStep::TransferPaid { reference: reference.into() }));
+    }
+
+    fn bounce(&mut self, id: &'static str, reference: &str) {
+        self.books.push((id, OWED_IDR, ProviderStep::TransferFailed { reference: reference.into() }));
+    }
+
+    /// Makes everything so far the history that a restore lost.
+    fn restore(&mut self) {
+        (self.lost, self.restored_after) = (std::mem::replace(&mut self.entries, vec![cap(OWED_IDR)]), self.books.len() as u64);
+    }
+
+    fn observed(&self) -> Observed {
+        let records = (0..).zip(&self.books).map(|(at_ms, (id, amount_idr, step))| {
+            let (payment, amount_idr, step) = (name(id), *amount_idr, step.clone());
+            Record::Provider(ProviderEvent { at_ns: at_ms * MS, payment, order: ORDER, amount_idr, step })
+        });
+        let recorded = self.ledger.iter().map(|(id, (payment, refund))| (name(id), Recorded::of(payment, refund.as_ref())));
+        Observed {
+            books: Books::of(records),
+            attempts: Attempts::of(&self.lost, 0, &self.entries),
+            ledger: recorded.collect(),
+            unexported_ns: self.restored_after * MS..self.restored_after * MS,
+        }
+    }
+}
+
+/// `api` is refunded at once. The refund of `link` bounces, and is then paid by a payout link.
+/// `kept` is owed nothing. Together they reach the cap exactly.
+fn correct_run() -> Run {
+    let mut run = Run {
+        books: ["api", "link", "kept"].map(|id| (id, CHARGED_IDR, ProviderStep::ChargeAccepted)).into(),
+        lost: Vec::new(),
+        restored_after: 0,
+        entries: vec![cap(2 * OWED_IDR), start("api", 1, 0), start("link", 1, 0), start("link", 2, 1)],
+        ledger: [("api", reversed("a")), ("link", (Payment::default(), refund(Some("c")))), ("kept", Default::default())]
+            .into(),
+        required: [("due".to_owned(), 2), ("link".to_owned(), 1), ("partial".to_owned(), 2)].into(),
+    };
+    run.pay("api", "stp-0-1", "a");
+    run.pay("link", "stp-0-1", "b");
+    run.bounce("link", "b");
+    run.pay("link", "stampede-refund-1-xendit_link", "c");
+    run
+}
+
+fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, RefundResults) {
+    let mut run = correct_run();
+    alter(&mut run);
+    let seen = run.observed();
+    let results = RefundResults::of(&seen, Some(2 * MS), 0);
+    (check(&seen, &results.counts, &run.required), results)
+}
+
+#[track_caller]
+fn assert_clean(alter: impl FnOnce(&mut Run)) {
+    let (finding, _) = checked(alter);
+    assert!(finding.checked > 0 && finding.violations == 0 && finding.inconclusive.is_empty(), "{finding:?}");
+}
+
+#[track_caller]
+fn assert_violated(words: &str, alter: impl FnOnce(&mut Run)) {
+    let (finding, _) = checked(alter);
+    assert!(finding.safety_violations() > 0 && finding.shown[0].text.contains(words), "{finding:?}");
+}
+
+#[test]
+fn correct_run_is_clean_and_timed() {
+    assert_clean(|_| {});
+    let (_, results) = checked(|_| {});
+    assert_eq!((results.due, results.paid, results.paid_idr, results.last_paid_ms), (2, 2, 2 * OWED_IDR, Some(10)));
+}
+
+#[test]
+fn refund_is_paid_twice() {
+    let pay_again = |run: &mut Run| {
+        run.entries.push(entry("api", Command::Resend(Resend { number: 1, sends: 1 })));
+        run.pay("api", "stp-0-1", "d");
+    };
+    assert_violated("refunded twice", pay_again);
+    assert_violated("refunded twice", |run| {
+        pay_again(run);
+        run.bounce("api", "d");
+    });
+    assert_violated("refunded twice", |run| {
+        run.entries.push(start("api", 2, 1));
+        run.pay("api", "stampede-refund-1-xendit_api", "d");
+    });
+}
+
+#[test]
+fn more_is_paid_than_is_owed_or_was_received() {
+    let change = |run: &mut Run, change: fn(&mut Refund)| change(run.ledger.get_mut("api").unwrap().1.as_mut().unwrap());
+    assert_violated("is owed 9999", |run| change(run, |refund| refund.amount_idr -= 1));
+    assert_violated("is owed 0", |run| change(run, |refund| refund.set_reason(RefundReason::OrderUnknown)));
+    assert_violated("is owed 0", |run| run.pay("kept", "stp-0-1", "d"));
+    assert_violated("brought in 0", |run| drop(run.books.remove(0)));
+}
+
+#[test]
+fn request_needs_its_own_committed_step() {
+    assert_violated("no committed attempt", |run| drop(run.entries.remove(1)));
+    assert_violated("no committed attempt", |run| run.ask("api", "stp-0-1"));
+    assert_violated("no committed attempt", |run| run.ask("api", "stp-0-2"));
+    assert_violated("no committed attempt", |run| run.books[3].1 += 1);
+    assert_clean(|run| {
+        run.entries.push(entry("link", Command::Resend(Resend { number: 2, sends: 1 })));
+        run.ask("link", "stampede-refund-1-xendit_link");
+    });
+}
+
+#[test]
+fn cap_holds_for_each_day_and_policy() {
+    assert_violated("above the cap of 19999", |run| run.entries[0] = cap(2 * OWED_IDR - 1));
+    assert_violated("above the cap of 0", |run| drop(run.entries.remove(0)));
+    let start_at = |run: &mut Run, time_ms| (run.entries[0], run.entries[3].ledger_time_ms) = (cap(OWED_IDR), time_ms);
+    assert_violated("above the cap", |run| start_at(run, DAY_MS - 7 * HOUR_MS - 1));
+    assert_clean(|run| start_at(run, DAY_MS - 7 * HOUR_MS));
+    assert_clean(|run| {
+        run.entries[0] = cap(OWED_IDR);
+        run.entries.insert(3, cap(2 * OWED_IDR));
+    });
+}
+
+#[test]
+fn ledger_differs_from_the_books() {
+    let record = |run: &mut Run, records| drop(run.ledger.insert("api", records));
+    assert_violated("got 0 back by the provider's books", |run| run.bounce("api", "a"));
+    assert_violated("but 0 by the ledger", |run| record(run, (Payment::default(), refund(None))));
+    assert_violated("the ledger names", |run| record(run, reversed("other")));
+    assert_violated("still due", |run| record(run, (reversed("a").0, refund(None))));
+    assert_violated("but 10000 by the ledger", |run| drop(run.ledger.insert("kept", (reversed("d").0, None))));
+}
+
+#[test]
+fn refund_is_never_paid() {
+    let owe = |run: &mut Run, refund| drop(run.ledger.insert("kept", (Payment::default(), refund)));
+    assert_violated("was never paid", |run| owe(run, refund(None)));
+    assert_eq!(checked(|run| owe(run, refund(None))).1.last_paid_ms, None);
+    assert_clean(|run| owe(run, refund(None).map(|it| Refund { reason: RefundReason::OrderUnknown.into(), ..it })));
+}
+
+#[test]
+fn restored_cluster_must_find_what_the_lost_history_paid() {
+    let (finding, results) = checked(Run::restore);
+    assert_eq!((finding.violations, results.counts["lost_and_looked_up"]), (0, 1), "{finding:?}");
+    assert_violated("refunded twice", |run| {
+        run.restore();
+        run.entries.push(start("api", 1, 0));
+        run.pay("api", "stp-0-1", "d");
+    });
+    assert_violated("but 0 by the ledger", |run| {
+        run.restore();
+        run.ledger.insert("api", (Payment::default(), refund(None)));
+    });
+    let (_, told) = checked(|run| {
+        run.restore();
+        run.books.push(("api", OWED_IDR, ProviderStep::TransferNotified { reference: "a".into() }));
+    });
+    assert!(!told.counts.contains_key("lost_and_looked_up"), "{told:?}");
+}
+
+#[test]
+fn run_without_coverage_is_inconclusive() {
+    let require = |run: &mut Run| _ = run.required.insert("lost_response".to_owned(), 1);
+    let (finding, _) = checked(require);
+    assert!(finding.violations == 0 && finding.inconclusive[0].contains("`lost_response` is 0"), "{finding:?}");
+    assert!(checked(|run| _ = run.required.insert("due".to_owned(), 3)).0.is_safety_inconclusive());
+    assert_clean(|run| {
+        require(run);
+        run.books.push(("api", 0, ProviderStep::Mishap { kind: "lost_response".into() }));
+    });
+}

@@ -1,0 +1,75 @@
+//! The tasks that read from the nodes while a run goes on.
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use crate::cluster::Cluster;
+use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
+use crate::history::{HistoryClosed, Recorder, RunFolder};
+use crate::limits;
+use crate::scenario::Scenario;
+
+/// Tasks that collect the nodes' status, log and events during the run.
+pub(super) struct Collectors {
+    stop: watch::Sender<bool>,
+    samples: Vec<JoinHandle<Result<(), HistoryClosed>>>,
+    log: JoinHandle<anyhow::Result<LogTail>>,
+    events: JoinHandle<anyhow::Result<EventTail>>,
+}
+
+impl Collectors {
+    /// Also returns a handle for appending to the log file. Every clone must be dropped before the
+    /// file is finished.
+    pub(super) fn start(
+        scenario: &Scenario,
+        cluster: &Arc<Cluster>,
+        recorder: &Recorder,
+        folder: &RunFolder,
+    ) -> anyhow::Result<(Self, LogFile)> {
+        let file = LogFile::create(folder).context("creating log.bin")?;
+        let log = LogTail::new(file.clone()).starting_at(first_index(cluster));
+        Ok((Self::following(log, scenario, cluster, recorder, folder)?, file))
+    }
+
+    /// Continues `log`, and watches the events from the beginning.
+    pub(super) fn following(
+        log: LogTail,
+        scenario: &Scenario,
+        cluster: &Arc<Cluster>,
+        recorder: &Recorder,
+        folder: &RunFolder,
+    ) -> anyhow::Result<Self> {
+        let (stop, stopped) = watch::channel(false);
+        let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
+        let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
+        if scenario.bounds.need_footprints() {
+            samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
+        }
+        let log = tokio::spawn(log.follow(Arc::clone(cluster), stopped.clone()));
+        let tail = EventTail::create(folder).context("creating events.bin")?.starting_at(first_index(cluster));
+        let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
+        Ok(Self { stop, samples, log, events })
+    }
+
+    /// Must be called only once.
+    pub(super) async fn stop(&mut self) -> anyhow::Result<(LogTail, EventTail)> {
+        self.stop.send_replace(true);
+        for sample in self.samples.drain(..) {
+            sample.await.context("a status watcher panicked")??;
+        }
+        let readers = async { Ok((join_reader(&mut self.log, "log").await?, join_reader(&mut self.events, "events").await?)) };
+        tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
+    }
+}
+
+/// The index from which the log and its events are collected.
+fn first_index(cluster: &Cluster) -> u64 {
+    cluster.live().map_or(0, |live| live.first_index)
+}
+
+async fn join_reader<T>(reader: &mut JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
+    reader.await.with_context(|| format!("the reader of the {what} panicked"))?
+}

@@ -1,0 +1,149 @@
+//! What the provider knows of each charge and of the transfers to its buyer.
+
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use crate::client::Gateway;
+use crate::history::{OrderId, PaymentName, Text};
+use crate::traffic::charge::Charge;
+use crate::traffic::plan::Buyer;
+use crate::util::hash::Map;
+
+/// A payment method, with its names in the ledger and at each gateway.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Method {
+    pub(in crate::traffic) name: &'static str,
+    pub(super) at_midtrans: &'static str,
+    pub(super) at_xendit: &'static str,
+}
+
+pub(super) const VIRTUAL_ACCOUNT: Method =
+    Method { name: "virtual_account", at_midtrans: "bank_transfer", at_xendit: "BCA_VIRTUAL_ACCOUNT" };
+pub(super) const SHOPEEPAY: Method = Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
+pub(super) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
+
+/// Each is as likely as the others.
+const METHODS: [Method; 6] = [
+    VIRTUAL_ACCOUNT,
+    SHOPEEPAY,
+    QRIS,
+    Method { name: "gopay", at_midtrans: "gopay", at_xendit: "GOPAY" },
+    Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" },
+    Method { name: "card", at_midtrans: "credit_card", at_xendit: "CARDS" },
+];
+
+/// Gives a buyer's charges a method, and the ids that the refund APIs take.
+pub(in crate::traffic) fn make_refundable(buyer: &mut Buyer, rng: &mut ChaCha8Rng) {
+    for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
+        charge.method = Some(&METHODS[rng.random_range(0..METHODS.len())]);
+        if charge.is_of(Gateway::Midtrans) {
+            charge.has_second_id = true;
+        } else {
+            charge.payment.payment_id = charge.payment.payment_id.replacen("p-", "py-", 1).into();
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    Pending,
+    /// The buyer has entered a bank account at the payout link.
+    Claimed,
+    Paid,
+    Failed,
+    Expired,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Transfer {
+    pub(super) key: Text,
+    pub(super) reference: Text,
+    pub(super) is_link: bool,
+    pub(super) amount_idr: i64,
+    pub(super) stage: Stage,
+    pub(super) is_key_forgotten: bool,
+    /// The latest stage of which a node has acknowledged a notification.
+    pub(super) notified: Stage,
+}
+
+pub(super) struct Account {
+    pub(super) charge: Charge,
+    pub(super) method: &'static Method,
+    /// Oldest first.
+    pub(super) transfers: Vec<Transfer>,
+    draws: u64,
+}
+
+impl Account {
+    pub(super) fn refunds(&self) -> impl Iterator<Item = &Transfer> {
+        self.transfers.iter().filter(|transfer| !transfer.is_link)
+    }
+
+    /// The sum of the refunds that have not failed.
+    pub(super) fn refunded_idr(&self) -> i64 {
+        self.refunds().filter(|refund| refund.stage <= Stage::Paid).map(|refund| refund.amount_idr).sum()
+    }
+
+    /// The transfer that a request with this key has made, unless the key is forgotten.
+    pub(super) fn made_with(&self, key: &str) -> Option<&Transfer> {
+        self.transfers.iter().find(|transfer| transfer.key == key && !transfer.is_key_forgotten)
+    }
+
+    /// A generator for the next choices about this charge. It depends on the seed and the charge,
+    /// and not on the requests about other charges.
+    pub(super) fn next_random(&mut self, seed: u64) -> ChaCha8Rng {
+        self.draws += 1;
+        // The start of an order id is a time. A payment id ends with the charge's number.
+        let (order, id): (&OrderId, &str) = (&self.charge.order, &self.charge.payment.payment_id);
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&seed.to_le_bytes()).update(&order[8..]).update(&id.as_bytes()[id.len() - 1..]);
+        ChaCha8Rng::from_seed(hasher.update(&self.draws.to_le_bytes()).finalize().into())
+    }
+}
+
+/// An account behind its own lock, which is held while its steps enter the books.
+#[derive(Clone)]
+pub(super) struct SharedAccount(Arc<Mutex<Account>>);
+
+impl SharedAccount {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Account> {
+        self.0.lock()
+    }
+}
+
+/// The accounts of the charges that have a method, by every id that names one.
+#[derive(Default)]
+pub(crate) struct Accounts(Mutex<Map<Text, SharedAccount>>);
+
+impl Accounts {
+    pub(in crate::traffic) fn open(&self, charge: &Charge) {
+        let Some(method) = charge.method else { return };
+        let account = Account { charge: charge.clone(), method, transfers: Vec::new(), draws: 0 };
+        let account = SharedAccount(Arc::new(Mutex::new(account)));
+        for id in [charge.payment.payment_id.to_string(), charge.second_id()] {
+            self.add_name(id.into(), &account);
+        }
+    }
+
+    pub(super) fn add_name(&self, id: Text, account: &SharedAccount) {
+        self.0.lock().insert(id, account.clone());
+    }
+
+    pub(super) fn find(&self, id: &str) -> Option<SharedAccount> {
+        self.0.lock().get(id).cloned()
+    }
+
+    /// The payment, the amount and the reference of each payout link that is paid.
+    pub(in crate::traffic) fn paid_links(&self) -> Vec<(PaymentName, i64, Text)> {
+        let accounts = self.0.lock().clone();
+        let paid = accounts.into_iter().filter_map(|(id, account)| {
+            let account = account.lock();
+            let link = account.transfers.iter().find(|it| it.is_link && it.reference == id && it.stage == Stage::Paid)?;
+            Some((account.charge.payment.clone(), link.amount_idr, id))
+        });
+        paid.collect()
+    }
+}

@@ -1,0 +1,138 @@
+//! The provider's side of automatic refunds: the APIs of Midtrans and Xendit that the nodes call,
+//! the transfers that those begin, and their notifications.
+//!
+//! The provider does not protect the nodes. Like a real gateway it refuses to refund more than it
+//! received, but two refunds of half a payment fit, and a payout link knows nothing of refunds.
+//! Every step enters the history before a node can learn of it, and V30 checks those books.
+//!
+//! `http` serves `midtrans` and `xendit`, which read and change the `accounts`. `transfers` moves
+//! the money, `notify` reports that, and `portal` plays the portal and the operator.
+
+mod accounts;
+mod http;
+mod midtrans;
+mod notify;
+mod portal;
+#[cfg(test)]
+mod tests;
+mod transfers;
+mod xendit;
+
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use parking_lot::Mutex;
+
+pub(super) use self::accounts::{Accounts, Method, make_refundable};
+use self::notify::Notifier;
+use self::portal::Portal;
+use super::Workload;
+use crate::client::{GatewaySecrets, NodeAddress};
+use crate::limits;
+use crate::scenario::{Refunds, Scenario};
+use crate::util::task_group::TaskGroup;
+
+pub(crate) struct RefundProvider {
+    market: Arc<Workload>,
+    terms: Refunds,
+    seed: u64,
+    /// The nodes' `refunds.request_timeout`.
+    request_timeout: Duration,
+    secrets: GatewaySecrets,
+    notifier: Notifier,
+    portal: Portal,
+    tasks: TaskGroup,
+    /// Slow requests, transfers and notifications that are under way.
+    unfinished: AtomicU32,
+    /// Transfers that were paid, including those that came back.
+    paid: AtomicU32,
+    low_balance_since: Mutex<Option<Instant>>,
+}
+
+impl RefundProvider {
+    fn new(market: &Arc<Workload>, scenario: &Scenario, nodes: &[NodeAddress], seed: u64) -> Option<Arc<Self>> {
+        Some(Arc::new(Self {
+            market: Arc::clone(market),
+            terms: scenario.refunds?,
+            seed,
+            request_timeout: scenario.cluster.refund_request_timeout(),
+            secrets: GatewaySecrets::default(),
+            notifier: Notifier::new(nodes),
+            portal: Portal::new(nodes),
+            tasks: TaskGroup::new(limits::REFUND_TASKS_MAX),
+            unfinished: AtomicU32::new(0),
+            paid: AtomicU32::new(0),
+            low_balance_since: Mutex::default(),
+        }))
+    }
+
+    /// Serves the APIs and turns automatic refunds on, if the scenario has them.
+    ///
+    /// # Errors
+    /// The nodes cannot reach the tool, or they refuse the refund policy.
+    pub(crate) async fn start(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        (nodes, listener): (&[NodeAddress], Option<&TcpListener>),
+        seed: u64,
+    ) -> anyhow::Result<Option<Arc<Self>>> {
+        let Some(provider) = Self::new(market, scenario, nodes, seed) else { return Ok(None) };
+        let listener = listener.context("refunds need nodes that the tool started")?.try_clone()?;
+        listener.set_nonblocking(true)?;
+        provider.spawn(Arc::clone(&provider).serve(tokio::net::TcpListener::from_std(listener)?));
+        provider.turn_refunds_on().await?;
+        provider.spawn(Arc::clone(&provider).run_portal());
+        Ok(Some(provider))
+    }
+
+    /// Waits until every refund is paid and nothing is under way, or until none has been paid for
+    /// `refunds.stall_max`. V30 reports a refund that is left.
+    ///
+    /// # Errors
+    /// A notification is still not acknowledged.
+    pub(crate) async fn wait_paid(&self) -> anyhow::Result<()> {
+        let progress = || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
+        let (mut paid_before, mut since) = (progress().0, Instant::now());
+        while since.elapsed() < self.terms.stall_max.get() {
+            let (paid, unfinished) = progress();
+            if unfinished == 0 && self.portal.shows_all_paid().await && progress() == (paid, 0) {
+                return Ok(());
+            }
+            if paid != paid_before {
+                (paid_before, since) = (paid, Instant::now());
+            }
+            tokio::time::sleep(limits::REFUND_INTERVAL).await;
+        }
+        let left = progress().1;
+        ensure!(left == 0, "{left} notifications of refunds were not acknowledged within refunds.stall_max");
+        Ok(())
+    }
+
+    /// Closes the books: nothing is served, paid or reported any more.
+    pub(crate) async fn close(&self) {
+        // A task may begin another at the moment of its cancellation.
+        while tokio::time::timeout(limits::REFUND_INTERVAL, self.tasks.send_away()).await.is_err() {}
+    }
+
+    fn accounts(&self) -> &Accounts {
+        &self.market.provider.accounts
+    }
+
+    /// Runs `task` until the books are closed.
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        let _is_admitted = self.tasks.admit(task);
+    }
+
+    /// Like [`Self::spawn`], but the end of the run waits for it.
+    fn begin(self: &Arc<Self>, work: impl Future<Output = ()> + Send + 'static) {
+        self.unfinished.fetch_add(1, Ordering::SeqCst);
+        let provider = Arc::clone(self);
+        self.spawn(async move {
+            work.await;
+            provider.unfinished.fetch_sub(1, Ordering::SeqCst);
+        });
+    }
+}

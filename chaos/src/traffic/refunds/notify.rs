@@ -1,0 +1,114 @@
+//! Notifications of transfers. Each describes its transfer as it was, comes after a delay of its
+//! own, and is sent to one node after another until it gets a 2xx.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Bytes;
+use hyper_util::client::legacy;
+use hyper_util::rt::TokioExecutor;
+use rand::RngExt;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+use super::accounts::{Account, SharedAccount, Stage};
+use super::transfers::up_to;
+use super::{RefundProvider, midtrans, xendit};
+use crate::client::{Gateway, NodeAddress, Renewing};
+use crate::history::{ProviderStep, Request};
+use crate::host::network::Connector;
+use crate::limits;
+use crate::scenario::Mishap;
+
+type HttpClient = legacy::Client<Connector, Full<Bytes>>;
+
+/// The webhook address and the client of each node.
+pub(super) struct Notifier {
+    nodes: Vec<(String, Renewing<HttpClient>)>,
+    slots: Semaphore,
+}
+
+#[derive(Clone)]
+struct Notice {
+    account: SharedAccount,
+    /// The transfer's place in the account.
+    index: usize,
+    stage: Stage,
+    gateway: Gateway,
+    body: Bytes,
+    /// The report of the charge, if a node that lacks it records it from this notification.
+    report: Option<Request>,
+}
+
+impl Notifier {
+    pub(super) fn new(nodes: &[NodeAddress]) -> Self {
+        let connect = |address: &NodeAddress| {
+            legacy::Client::builder(TokioExecutor::new())
+                .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
+                .build(Connector(address.door.for_webhooks()))
+        };
+        let nodes = nodes.iter().map(|address| (address.webhook.clone(), Renewing::new(address, connect))).collect();
+        Self { nodes, slots: Semaphore::new(limits::REFUND_NOTICES_IN_FLIGHT_MAX) }
+    }
+
+    /// Returns whether the node whose turn it is acknowledged the notification.
+    async fn post(&self, turn: usize, notice: &Notice, token: &str) -> bool {
+        let (address, client) = &self.nodes[turn % self.nodes.len()];
+        let request = hyper::Request::post(format!("http://{address}/v1/webhooks/{}", notice.gateway.name()))
+            .header("content-type", "application/json")
+            .header("x-callback-token", token)
+            .body(Full::new(notice.body.clone()))
+            .expect("the tool creates valid addresses");
+        let exchange = async {
+            let (head, body) = client.get().request(request).await.ok()?.into_parts();
+            Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await.ok().map(|_| head.status)
+        };
+        let _slot = self.slots.acquire().await;
+        matches!(timeout(limits::WEBHOOK_TIMEOUT, exchange).await, Ok(Some(status)) if status.is_success())
+    }
+}
+
+impl RefundProvider {
+    /// Reports the present stage of the account's transfer at `index`.
+    pub(super) fn notify(self: &Arc<Self>, shared: &SharedAccount, account: &mut Account, index: usize) {
+        let mut random = account.next_random(self.seed);
+        let (transfer, charge) = (&account.transfers[index], &account.charge);
+        let (gateway, body) = match !transfer.is_link && charge.is_of(Gateway::Midtrans) {
+            true => (Gateway::Midtrans, midtrans::status(account, &self.secrets.midtrans_server_key)),
+            false => (Gateway::Xendit, xendit::notification(account, transfer)),
+        };
+        // Only a restore can lose the payment of a refund.
+        let report = (gateway == Gateway::Midtrans && self.market.records.is_some()).then(|| charge.notice());
+        let notice =
+            Notice { account: shared.clone(), index, stage: transfer.stage, gateway, body: body.to_string().into(), report };
+        for _ in 0..=u8::from(self.befalls(account, Mishap::RepeatedNotice, &mut random)) {
+            let (delay, first_node) = (up_to(self.terms.notice_delay_max, &mut random), random.random::<u8>().into());
+            self.begin(Arc::clone(self).deliver(notice.clone(), delay, first_node));
+        }
+    }
+
+    async fn deliver(self: Arc<Self>, notice: Notice, delay: Duration, first_node: usize) {
+        sleep(delay).await;
+        let (market, mut pause, mut recorded_by_node) = (&self.market, limits::REFUND_NOTICE_PAUSE_MIN, None);
+        for turn in first_node.. {
+            if let (Some(report), None) = (notice.report.as_ref().filter(|_| market.is_after_disaster()), &recorded_by_node) {
+                market.left_unknown.lock().push(report.clone());
+                recorded_by_node = market.client.expect_indirect(market.provider.session(), report.clone()).ok();
+            }
+            if self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await {
+                break;
+            }
+            sleep(pause).await;
+            pause = (pause * 2).min(limits::REFUND_NOTICE_PAUSE_MAX);
+        }
+        let mut account = notice.account.lock();
+        let transfer = &mut account.transfers[notice.index];
+        let (is_overtaken, reference) = (notice.stage < transfer.notified, transfer.reference.clone());
+        transfer.notified = transfer.notified.max(notice.stage);
+        self.book(&account, 0, ProviderStep::TransferNotified { reference });
+        if is_overtaken {
+            self.note(&account, Mishap::OvertakenNotice);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The built-in refund scenarios, shortened and with light traffic.
+//!
+//! Safety holds only if V30 was conclusive: each mishap that the scenario asks for happened.
+
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+use stampede_chaos::scenario::Scenario;
+
+use crate::scenarios_hold::{base, run_scenario};
+use crate::support::scenario::ScenarioBuilder;
+use crate::support::{TOOL, shared};
+
+/// A built-in scenario without its faults and bounds, and with time for unoptimised nodes.
+fn shortened(name: &str) -> ScenarioBuilder {
+    let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
+    built_in.retain(|key, _| ["cluster", "traffic", "refunds", "disaster"].contains(&key));
+    let changes = "
+        cluster.config.refunds.request_timeout = '2s'
+        traffic.orders = '20/s'
+        refunds = { at_least = 60, stall_max = '90s' }
+    ";
+    base().with(&built_in.to_string()).with(changes)
+}
+
+/// The `refunds` of `verdict.json`, after asserting that all were paid.
+fn all_paid(run: &Path) -> Value {
+    let verdict: Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let refunds = &verdict["refunds"];
+    assert!(refunds["due"].as_u64() >= Some(60) && refunds["paid"] == refunds["due"], "{refunds}");
+    assert!(refunds["last_paid_ms"].as_u64() > Some(0), "{refunds}");
+    refunds.clone()
+}
+
+#[test]
+fn refunds_are_paid_once_through_a_kill_and_a_partition() {
+    let _machine = shared();
+    // So that even these few refunds meet every mishap.
+    let mishaps = "
+        [refunds]
+        daily_cap_idr = 300000
+        notice_delay_max = '2s'
+        [refunds.shares]
+        lost_request = '8%'
+        slow_request = '8%'
+        lost_response = '10%'
+        failed_transfer = '15%'
+        bounce = '15%'
+        expired_link = '25%'
+    ";
+    let scenario = shortened("refund-rush").with(mishaps).phases("2s", "10s", "2s");
+    let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault("isolate-leader", "6s", "2s");
+    let (_folder, run) = run_scenario(&scenario);
+    let refunds = all_paid(&run);
+    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("last refund paid"));
+
+    let rechecked = Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
+    let summary = String::from_utf8_lossy(&rechecked.stdout);
+    assert!(rechecked.status.success() && summary.contains(&format!("refunds {0} of {0} paid", refunds["due"])), "{summary}");
+    assert_eq!(all_paid(&run), refunds);
+}
+
+#[test]
+fn restore_in_the_middle_of_payouts_pays_none_twice() {
+    let _machine = shared();
+    // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
+    let (_folder, run) = run_scenario(&shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"));
+    let refunds = all_paid(&run);
+    assert!(refunds["counts"]["lost_and_looked_up"].as_u64() > Some(0), "{refunds}");
+}
