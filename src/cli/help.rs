@@ -60,6 +60,7 @@ const UNUSED_OPTIONS: [(&[&str], &[&str]); 9] = [
             "order list",
             "payment list",
             "refund list",
+            "refund claim",
             "report",
             "webhook",
             "audit",

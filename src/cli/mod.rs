@@ -103,7 +103,7 @@ enum Command {
     /// Show the serial keys, and rotate the key of new series
     #[command(subcommand)]
     SerialKey(serial_key::SerialKeyCommand),
-    /// List the refunds due, and record that they were paid out
+    /// List, claim and settle the refunds due, and undo a payout that bounced
     #[command(subcommand)]
     Refund(refund::RefundCommand),
     /// Compare a gateway's statement with the ledger, and record the payments that it lacks

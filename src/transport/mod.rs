@@ -6,8 +6,8 @@
 //!
 //! Services, by port:
 //! - [`issuance`]: `IssuanceService` and `StampService` on the client port.
-//! - [`admin`]: `AdminService`, `MemberService`, `KeyService`, `SupportService` and `BackupService`
-//!   on the admin port.
+//! - [`admin`]: `AdminService`, `MemberService`, `KeyService`, `RefundService`, `SupportService`
+//!   and `BackupService` on the admin port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
 //! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
 //!   identity and the join protocol.
@@ -51,6 +51,7 @@ pub use handler::{Handler, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
 pub use metrics::CallMetrics;
 pub use peers::{ClusterIdentity, GrpcPeers};
+pub(crate) use server::serve_client_with_links;
 pub use server::{ServeError, Signals, serve_admin, serve_client};
 
 #[doc(hidden)]

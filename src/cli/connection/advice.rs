@@ -48,7 +48,7 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("POSITION_AHEAD" | "POSITION_GONE", _) => {
             (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
         }
-        _ => after_restore(reason).unwrap_or_else(|| about_money(reason, status)),
+        _ => after_restore(reason).or_else(|| about_payouts(reason)).unwrap_or_else(|| about_money(reason, status)),
     }
 }
 
@@ -66,6 +66,25 @@ pub(super) fn after_restore(reason: &str) -> Option<(Code, &'static str)> {
         "NEW_KEY_REQUIRED" => (Code::RefusedForSafety, "rotate the serial key first: see docs/operate/serial-key.md"),
         "NO_REPLACEMENT" => (Code::Failed, "open a series of the same face value: `stampede recover status` has the command"),
         "RECEIPT_CONFLICT" => (Code::Failed, "keep the receipt, and follow the runbook of the alert StampedeReceiptConflict"),
+        _ => return None,
+    })
+}
+
+/// Advice on the refusals that keep a refund from being paid twice, or by one clerk alone.
+fn about_payouts(reason: &str) -> Option<(Code, &'static str)> {
+    Some(match reason {
+        "ATTEMPT_OPEN" => (Code::RefusedForSafety, "do not pay it by hand: `stampede payment get` shows the attempt"),
+        "REFUND_CLAIMED" => (Code::RefusedForSafety, "do not pay it: `stampede payment get` shows the batch and its clerk"),
+        "PAYMENT_DISPUTED" => (
+            Code::RefusedForSafety,
+            "do not pay it yet; record a won dispute with `stampede payment reinstate`, and a lost one with `stampede payment reverse`",
+        ),
+        "APPROVAL_REQUIRED" => {
+            (Code::RefusedForSafety, "nothing was changed; the second clerk needs credentials with another name than yours")
+        }
+        "CALLER_UNKNOWN" => (Code::RefusedForSafety, "give each clerk a certificate or a key: see docs/operate/security.md"),
+        "TRANSFER_FAILED" => (Code::Failed, "check the reference: `stampede payment get` lists the failed transfers"),
+        "ATTEMPT_STALE" | "TRANSFERS_FULL" => (Code::Failed, "nothing was changed; see `stampede payment get`"),
         _ => return None,
     })
 }

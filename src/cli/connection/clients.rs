@@ -25,6 +25,7 @@ clients!(
     admin::member_service_client::MemberServiceClient<Channel>,
     admin::payment_service_client::PaymentServiceClient<Channel>,
     admin::recovery_service_client::RecoveryServiceClient<Channel>,
+    admin::refund_service_client::RefundServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,
     v1::issuance_service_client::IssuanceServiceClient<Channel>,
     v1::receipt_service_client::ReceiptServiceClient<Channel>,

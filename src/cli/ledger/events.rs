@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use super::payment::{correct, reverse};
+use super::payment::{correct, reverse, undo};
+use super::{approve, settings};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::output::{self, note, short_name};
@@ -19,7 +20,8 @@ use crate::operations::exit::Failure;
 use crate::operations::telemetry::escape;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::{LedgerEntry, WatchLedgerRequest, WatchLedgerResponse};
+use crate::proto::admin::refund_command::Command as Step;
+use crate::proto::admin::{LedgerEntry, RefundCommand, WatchLedgerRequest, WatchLedgerResponse};
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {
@@ -160,6 +162,8 @@ fn describe(event: &Event) -> (&'static str, Value) {
         }
         Event::PaymentReversed(reversed) => ("payment_reversed", Value::from_iter(reverse::describe(reversed.clone()))),
         Event::EntryCorrected(correction) => ("entry_corrected", Value::from_iter(correct::describe(correction.clone()))),
+        Event::TransferFailed(failed) => ("transfer_failed", Value::from_iter(undo::describe(failed.clone()))),
+        Event::RefundStep(step) => refund_step(step),
         Event::OrderCancelled(order) => ("order_cancelled", json!({"order_id": order.order_id})),
         Event::OrderExpired(order) => ("order_expired", json!({"order_id": order.order_id})),
         Event::OrderVoided(order) => ("order_voided", json!({"order_id": order.order_id, "refund_due_idr": order.refund_idr})),
@@ -192,6 +196,30 @@ fn describe(event: &Event) -> (&'static str, Value) {
             )
         }
     }
+}
+
+fn refund_step(step: &RefundCommand) -> (&'static str, Value) {
+    let (name, mut fields) = match &step.command {
+        None => return ("unknown", json!({})),
+        Some(Step::SetPolicy(policy)) => return ("refund_policy_set", Value::from_iter(settings::refunds::describe(policy))),
+        Some(Step::Approve(approved)) => ("entry_approved", approved.entry.iter().flat_map(approve::describe).collect()),
+        Some(Step::Claim(batch)) => ("refund_claimed", json!({"batch": batch})),
+        Some(Step::Unclaim(batch)) => ("refund_unclaimed", json!({"batch": batch})),
+        Some(Step::Retry(_)) => ("refund_retried", json!({})),
+        Some(Step::OpenDispute(reference)) => ("dispute_opened", json!({"reference": reference})),
+        Some(Step::FailTransfer(reference)) => ("transfer_failed", json!({"reference": reference})),
+        Some(Step::Defer(deferred)) => ("refund_deferred", json!({"obstacle": deferred.obstacle})),
+        Some(Step::Start(it)) => {
+            ("attempt_started", json!({"attempt": it.number, "link": it.link, "amount_idr": it.amount_idr}))
+        }
+        Some(Step::Resend(it)) => ("attempt_resent", json!({"attempt": it.number})),
+        Some(Step::Accept(it)) => ("attempt_accepted", json!({"attempt": it.number, "reference": it.reference})),
+        Some(Step::Fail(it)) => ("attempt_failed", json!({"attempt": it.number, "obstacle": it.obstacle})),
+        Some(Step::Abandon(number)) => ("attempt_abandoned", json!({"attempt": number})),
+        Some(Step::RecordPayout(it)) => ("attempt_paid", json!({"attempt": it.number, "reference": it.reference})),
+    };
+    fields["payment"] = json!(step.payment.as_ref().map(|name| format!("{}/{}", name.gateway, name.payment_id)));
+    (name, fields)
 }
 
 #[cfg(test)]

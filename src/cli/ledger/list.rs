@@ -71,7 +71,7 @@ enum OrderStateArg {
 enum PaymentStateArg {
     /// The payment backs issued stamps
     Applied,
-    /// A refund is due and has not been paid out
+    /// A refund is not paid yet. It may be in flight, so pay only from `refund list`
     #[value(alias = "refund_due")]
     RefundDue,
     /// The refund was paid out
@@ -129,13 +129,16 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         account_id: args.account.unwrap_or_default(),
         order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
     };
-    let (mut list, mut is_any_due) = (List::new(global, "listing payments"), false);
+    let (mut list, mut is_any_due, mut is_any_taken) = (List::new(global, "listing payments"), false, false);
     let page = async |page_token| {
         request.page_token = page_token;
         let page =
             list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
         list.mark = page.mark;
-        is_any_due |= page.payments.iter().flat_map(|payment| &payment.refund).any(|refund| refund.settled.is_none());
+        for refund in page.payments.iter().flat_map(|payment| &payment.refund) {
+            is_any_due |= refund.settled.is_none();
+            is_any_taken |= payment::status::is_not_for_a_clerk(refund);
+        }
         // A node of an earlier release ignores this filter.
         let wanted =
             page.payments.into_iter().filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
@@ -144,6 +147,9 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payment", printed.as_ref());
+    if is_any_taken {
+        note!("warning: some of these refunds are claimed, held or paid automatically. Pay only from `stampede refund list`");
+    }
     if is_any_due {
         recovery::warn_if_refunds_are_held(global).await;
     }

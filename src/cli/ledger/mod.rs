@@ -1,5 +1,6 @@
 //! Commands that read or change the ledger: orders, payments, refunds, stamps, series and settings.
 
+mod approve;
 pub(super) mod events;
 pub(super) mod list;
 pub(super) mod order;
@@ -12,12 +13,19 @@ pub(super) mod serial_key;
 pub(super) mod series;
 pub(super) mod settings;
 pub(super) mod stamp;
+mod transfers;
 pub(super) mod void;
 pub(super) mod webhook;
 
 use serde_json::{Value, json};
 
+use super::Global;
+use super::connection::Call;
 use super::output::Record;
+use crate::domain::FeatureLevel;
+use crate::operations::exit::Failure;
+use crate::proto::admin::GetStatusRequest;
+use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::Receipt;
 
 /// Returns the fields with which the output of every write ends.
@@ -35,4 +43,14 @@ fn describe_receipt(receipt: Option<Receipt>) -> Record {
 /// Returns the field with which `recover receipts` puts a sale or a stamping back.
 fn describe_recovery_receipt(text: String) -> (&'static str, Value) {
     ("recovery_receipt", json!(Some(text).filter(|text| !text.is_empty())))
+}
+
+/// Whether the node refused a call for this reason.
+fn has_reason(failure: &Failure, reason: &str) -> bool {
+    failure.message.ends_with(&format!("({reason})"))
+}
+
+async fn feature_level(global: &Global) -> Result<FeatureLevel, Failure> {
+    let call = Call::read("reading the feature level");
+    Ok(FeatureLevel(global.admins().send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await?.level))
 }

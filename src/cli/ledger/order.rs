@@ -3,15 +3,18 @@
 //! Ids are generated and printed before the first attempt, so the user can look up the outcome
 //! whatever happens to the connection.
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use uuid::Uuid;
 
+use super::approve::{self, ApproveArgs};
 use super::{describe_receipt, describe_recovery_receipt, list, payment, void};
 use crate::cli::Global;
 use crate::cli::connection::Call;
 use crate::cli::help::examples;
 use crate::cli::output::{self, Format, Record, note, rupiah, short_name};
+use crate::domain::payment::method::PaymentMethod;
 use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -101,9 +104,14 @@ pub(crate) struct PayArgs {
     /// time needs its own id
     #[arg(long)]
     payment_id: Option<String>,
+    /// How the buyer paid, which decides whether the gateway can refund it
+    #[arg(long, ignore_case = true, value_parser = PossibleValuesParser::new(PaymentMethod::ALL.map(PaymentMethod::name)))]
+    method: Option<String>,
     /// Do not ask before recording money that issues no stamps
     #[arg(long)]
     yes: bool,
+    #[command(flatten)]
+    approval: ApproveArgs,
 }
 
 #[derive(Debug, Args)]
@@ -118,7 +126,7 @@ pub(crate) struct GetArgs {
 pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Failure> {
     let record = match command {
         OrderCommand::Place(args) => place(global, args).await?,
-        OrderCommand::Pay(args) => pay(global, args).await?,
+        OrderCommand::Pay(args) => return pay(global, args).await,
         OrderCommand::List(args) => return list::orders(global, args).await,
         OrderCommand::Get(args) => return get(global, args.order_id, args.stale).await.map(|found| show(global.output, found)),
         OrderCommand::Cancel { order_id } => cancel(global, order_id).await?,
@@ -152,7 +160,7 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
     Ok(record)
 }
 
-async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
+async fn pay(global: &Global, args: PayArgs) -> Result<(), Failure> {
     let Some(gateway) = args.gateway.filter(|gateway| gateway == MANUAL || args.payment_id.is_some()) else {
         let message =
             "the payment lacks a gateway or id, and would count twice if its gateway reported it: nothing was changed";
@@ -172,28 +180,31 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     if !args.yes && output::is_interactive() {
         confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
     }
-    note!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
-    let fee = args.fee_idr.map(|idr| format!(" --fee-idr {idr}")).unwrap_or_default();
+    let (order_id, method) = (args.order_id.to_string(), args.method.unwrap_or_default().to_ascii_lowercase());
+    let message = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, ..Default::default() };
+    if args.approval.approve {
+        return approve::run(global, (&message.gateway, &message.payment_id), approve::payment(&message)).await;
+    }
+    output::print_record(global.output, record_payment(global, &message).await?);
+    Ok(())
+}
+
+async fn record_payment(global: &Global, message: &RecordPaymentRequest) -> Result<Record, Failure> {
+    let RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, .. } = message;
+    note!("recording payment {gateway}/{payment_id} of {}", rupiah(*amount_idr));
+    let fee = if *fee_idr == 0 { String::new() } else { format!(" --fee-idr {fee_idr}") };
+    let method = if method.is_empty() { String::new() } else { format!(" --method {method}") };
     let again = format!(
-        "stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}",
-        args.order_id
+        "stampede order pay {order_id} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}{method}"
     );
-    let call = Call::write("recording the payment", format!("stampede order get {}", args.order_id), again);
-    let message = RecordPaymentRequest {
-        gateway: gateway.clone(),
-        payment_id: payment_id.clone(),
-        order_id: args.order_id.to_string(),
-        amount_idr,
-        fee_idr,
-        ..RecordPaymentRequest::default()
-    };
-    let recorded = global.servers().send(&call, Client::record_payment, &message).await?;
+    let call = Call::write("recording the payment", format!("stampede order get {order_id}"), again);
+    let recorded = global.servers().send(&call, Client::record_payment, message).await?;
     let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
     if outcome != PaymentOutcome::Applied {
         note!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
     }
     let mut record = vec![
-        ("order_id", json!(args.order_id.to_string())),
+        ("order_id", json!(order_id)),
         ("gateway", json!(gateway)),
         ("payment_id", json!(payment_id)),
         ("outcome", short_name(outcome.as_str_name(), "PAYMENT_OUTCOME_")),
@@ -266,6 +277,7 @@ async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
 /// Prints an order and its payments: in a table below it, by name in CSV, and otherwise nested.
 fn show(format: Format, found: GetOrderResponse) {
     let mut record = describe(found.order.unwrap_or_default());
+    let details: Vec<_> = found.payments.iter().map(payment::status::details).collect();
     let mut payments: Vec<_> = found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
     let recovery = [("unconfirmed", json!(found.unconfirmed)), describe_recovery_receipt(found.recovery_receipt)];
     if found.unconfirmed {
@@ -274,21 +286,35 @@ fn show(format: Format, found: GetOrderResponse) {
     if format == Format::Table {
         record.extend(recovery);
         output::print_record(format, record);
-        if !payments.is_empty() {
-            payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
-            output::print_line("");
-            output::print_records(format, &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(), payments);
-        }
+        print_payments(payments, details);
         if found.has_more_payments {
             note!("later payments are left out: `stampede payment list --order ORDER_ID` shows them all");
         }
         return;
     }
+    payments.iter_mut().zip(details).for_each(|(payment, details)| payment.extend(details));
     let names = || payments.iter().map(|payment| payment[0].1.clone()).collect();
     record.push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
     record.push(("has_more_payments", json!(found.has_more_payments)));
     record.extend(recovery);
     output::print_record(format, record);
+}
+
+/// Prints a table of the payments, and below it those details of each that have a value.
+fn print_payments(mut payments: Vec<Record>, details: Vec<Record>) {
+    if payments.is_empty() {
+        return;
+    }
+    payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
+    output::print_line("");
+    output::print_records(Format::Table, &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(), payments.clone());
+    for (payment, mut details) in payments.into_iter().zip(details) {
+        details.retain(|(_, value)| !value.is_null() && *value != json!([]));
+        if !details.is_empty() {
+            output::print_line("");
+            output::print_record(Format::Table, payment.into_iter().take(1).chain(details).collect());
+        }
+    }
 }
 
 fn describe(order: Order) -> Record {

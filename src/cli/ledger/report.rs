@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::list::each_payment;
+use super::payment::status::is_not_for_a_clerk;
 use crate::cli::Global;
 use crate::cli::output::{self, Record, counted, note, rupiah};
 use crate::cli::values::PeriodArgs;
@@ -47,10 +48,12 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
     let ([recorded_from_ms, recorded_until_ms], gateway) = (args.period.bounds()?, args.gateway.unwrap_or_default());
     let filter = ListPaymentsRequest { gateway, recorded_from_ms, recorded_until_ms, ..ListPaymentsRequest::default() };
     let (mut rows, mut total) = (BTreeMap::<_, Sums>::new(), Sums::default());
+    let mut taken = 0_i64;
     let add = |mut payment: Payment| {
         let gateway = payment.name.take().unwrap_or_default().gateway;
         rows.entry((args.period.zone.day_of(payment.recorded_at_ms), gateway)).or_default().add(&payment);
         total.add(&payment);
+        taken = taken.saturating_add(payment.refund.filter(is_not_for_a_clerk).map_or(0, |refund| refund.amount_idr));
     };
     let log_index = each_payment(global, filter, add).await?;
     let records = rows.iter().map(|((day, gateway), sums)| describe(day.to_string(), gateway, sums)).collect();
@@ -60,6 +63,9 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
         "{} as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
         counted(total.payments, "payment")
     );
+    if taken > 0 {
+        note!("{} of what is due back is claimed, held or paid automatically: see `stampede refund list --all`", rupiah(taken));
+    }
     if total.refund_due > 0 {
         super::recovery::warn_if_refunds_are_held(global).await;
     }

@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{money, recovery};
+use super::{money, recovery, refunds};
 use crate::domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
 use crate::storage::access::AccessChange;
 use crate::storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
@@ -177,6 +177,7 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "void_window_ms": terms.void_window_ms(),
         }),
         Command::Recovery(command) => recovery::command(command),
+        Command::Refund(command) => refunds::command(command),
         Command::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
         Command::RecordRestore { old_cluster, at_ms } => json!({
             "command": "RECORD_RESTORE",
@@ -219,6 +220,7 @@ pub(super) fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Va
         Outcome::PaymentReversed(reversed) => ("REVERSAL_RECORDED", money::reversed(reversed)),
         Outcome::EntryCorrected(correction) => money::corrected(correction),
         Outcome::Recovery(outcome) => recovery::outcome(outcome),
+        Outcome::Refund(outcome) => refunds::outcome(outcome),
         Outcome::PolicySet => ("POLICY_SET", json!({})),
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
         Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),

@@ -6,6 +6,7 @@ pub(crate) mod export;
 mod line;
 mod money;
 mod recovery;
+mod refunds;
 mod saved;
 pub(crate) mod verify;
 

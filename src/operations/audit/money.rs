@@ -14,6 +14,10 @@ pub(super) fn payment(payment: &PaymentName, order: OrderId, amount: Rupiah, det
         fields["other_ids"] = details.other_ids.iter().map(PaymentId::as_str).collect();
         fields["exclusive_id"] = json!(details.exclusive_id.as_ref().map(PaymentId::as_str));
     }
+    // The line of a payment without a method keeps its released form.
+    if let Some(method) = details.and_then(|details| details.method) {
+        fields["method"] = json!(method.name());
+    }
     fields
 }
 
@@ -23,7 +27,11 @@ pub(super) fn reverse(
     kind: ReversalKind,
     amount: ReversedAmount,
 ) -> Value {
-    let mut fields = json!({"command": "REVERSE_PAYMENT", "payment": payment.to_string(), "reference": reference.as_str(), "kind": kind.name()});
+    let fields = json!({"command": "REVERSE_PAYMENT", "payment": payment.to_string(), "reference": reference.as_str(), "kind": kind.name()});
+    with_amount(fields, amount)
+}
+
+pub(super) fn with_amount(mut fields: Value, amount: ReversedAmount) -> Value {
     match amount {
         ReversedAmount::Part(part) => fields["amount_idr"] = json!(part.as_idr()),
         ReversedAmount::Total(total) => fields["total_idr"] = json!(total.as_idr()),

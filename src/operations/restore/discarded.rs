@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::evidence::is_executed;
+use super::transfers::Transfers;
 use crate::domain::ledger::payment_ids;
 use crate::domain::payment::{PaymentDetails, Undone};
 use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::{
     AccountId, Command, LedgerTime, LedgerView, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange,
-    SettlementReference,
 };
 use crate::operations::audit::render_line;
 use crate::operations::exit::{Code, Failure};
@@ -101,8 +101,7 @@ pub(super) struct DiscardedWrites {
     corrected_sales: BTreeSet<usize>,
     /// Each with the position of its sale, unless that is kept.
     stampings: Vec<(LostStamping, Option<usize>)>,
-    /// A payout file has one row for each payment.
-    settlements: BTreeMap<PaymentName, (Rupiah, SettlementReference)>,
+    transfers: Transfers,
 }
 
 impl DiscardedWrites {
@@ -117,37 +116,21 @@ impl DiscardedWrites {
             latest_sales: BTreeMap::new(),
             corrected_sales: BTreeSet::new(),
             stampings: Vec::new(),
-            settlements: BTreeMap::new(),
+            transfers: Transfers::default(),
         })
     }
 
     /// An entry that may not be committed gets no receipt, because another may have its serials.
-    /// Its settlements are listed, because a clerk records them after the transfer.
+    /// Its payouts are listed, because they are recorded after the transfer.
     pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
         self.records.add(render_line(bytes).map_err(io::Error::other));
         for AuditedCommand { command, reply, .. } in record.body.commands().iter().filter(|audited| is_executed(audited)) {
             let (None, command) = command.in_ledger() else { continue };
-            self.add_payout(command, &reply.outcome);
+            self.transfers.add(command, &reply.outcome);
             if is_committed {
                 self.add_receipt(command, &reply.outcome, record.ledger_time);
             }
         }
-    }
-
-    fn add_payout(&mut self, command: &Command, outcome: &Outcome) {
-        let (payment, amount, reference) = match (command, outcome) {
-            (Command::SettleRefund { payment, amount, reference }, _) => (payment, amount, reference),
-            (Command::Recovery(command), _) => match &**command {
-                RecoveryCommand::RecordLostPayout { payment, amount, reference } => (payment, amount, reference),
-                _ => return,
-            },
-            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
-                self.settlements.remove(&correction.payment);
-                return;
-            }
-            _ => return,
-        };
-        self.settlements.entry(payment.clone()).or_insert_with(|| (*amount, reference.clone()));
     }
 
     fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
@@ -210,7 +193,7 @@ impl DiscardedWrites {
     /// Completes the files. `restored` is the new ledger, which has the lost series too.
     pub(super) fn write(&mut self, restored: &impl LedgerView<Error = StorageError>, keys: &KeyRing) -> Result<(), Failure> {
         self.write_receipts(restored, keys).map_err(|error| unwritable(&self.receipts.path, &error))?;
-        for (payment, (amount, reference)) in &self.settlements {
+        for (payment, amount, reference) in self.transfers.iter() {
             let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
             self.payouts.add(Ok(format!(
                 "{},{},{}",

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use crate::domain::{
     AccountId, Command, DocumentDigest, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange, SeriesCode,
     StampNumber,
@@ -84,6 +85,20 @@ impl Event {
                 of_money("payment_reversed", Some(&it.order), &it.payment, &it.reversal.amount)
             }
             (_, Outcome::EntryCorrected(it)) => of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount),
+            (Command::Refund(command), outcome) => match (&**command, outcome) {
+                (
+                    RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. }),
+                    Outcome::RefundSettled,
+                ) => of_money("refund_settled", None, payment, amount),
+                (RefundCommand::Of(payment, RefundStep::Start { amount, .. }), Outcome::Refund(_)) => {
+                    of_money("refund_started", None, payment, amount)
+                }
+                (_, Outcome::Refund(outcome)) => {
+                    let RefundOutcome::TransferFailed(it) = &**outcome else { return None };
+                    of_money("transfer_failed", Some(&it.order), &it.payment, &it.failure.amount)
+                }
+                _ => return None,
+            },
             _ => return None,
         })
     }

@@ -9,9 +9,10 @@ use super::discarded::DiscardedWrites;
 use super::old_members::OldMember;
 use super::trail::Trail;
 use crate::domain::payment::Undone;
+use crate::domain::payment::refund_command::{RefundCommand, RefundOutcome, RefundStep};
 use crate::domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use crate::domain::restore::Discarded;
-use crate::domain::{Command, Outcome, PaymentName, PaymentOutcome, Rupiah};
+use crate::domain::{Command, Outcome, PaymentName, PaymentOutcome, Rupiah, SettlementReference};
 use crate::limits::RECOVER_CONTINUATION_BYTES_MAX;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::access::AccessChange;
@@ -62,6 +63,15 @@ impl Continuation {
     }
 }
 
+/// Money that went back to a buyer, and the command that records it again.
+pub(super) struct Returned {
+    pub(super) payment: PaymentName,
+    reference: SettlementReference,
+    /// The amount that must be due, unless the command can pay a part.
+    pub(super) amount: Option<Rupiah>,
+    pub(super) command: Command,
+}
+
 #[derive(Default)]
 pub(super) struct Evidence {
     /// The cluster whose history is restored.
@@ -78,10 +88,10 @@ pub(super) struct Evidence {
     /// The refusal of a floor, for each thing that could contradict one but cannot be read.
     pub(super) unreadable: Vec<Failure>,
     pub(super) revocations: Vec<ClusterCommand>,
-    /// The committed `ReversePayment` commands, each with its payment.
-    pub(super) reversals: Vec<(PaymentName, Command)>,
-    /// A `RecordLostPayout` for each committed payout, with its payment and amount.
-    pub(super) payouts: Vec<(PaymentName, Rupiah, Command)>,
+    /// The committed `ReversePayment` commands whose money did not come back.
+    pub(super) reversals: Vec<Returned>,
+    /// The same for payouts: a `RecordPayout`, or a `RecordLostPayout` for one by hand.
+    pub(super) payouts: Vec<Returned>,
     /// The terms of each discarded restore. One from before feature level 2 has the defaults.
     pub(super) restores: Vec<RecoveryTerms>,
     /// The old cluster's latest known leases.
@@ -183,9 +193,15 @@ impl Evidence {
 
     fn note_money_returned(&mut self, audited: &AuditedCommand) {
         let (None, command) = audited.command.in_ledger() else { return };
+        let returned = |payment: &PaymentName, reference: &SettlementReference, amount| Returned {
+            payment: payment.clone(),
+            reference: reference.clone(),
+            amount,
+            command: command.clone(),
+        };
         match (command, &audited.reply.outcome) {
-            (Command::ReversePayment { .. }, Outcome::PaymentReversed(reversed)) => {
-                self.reversals.push((reversed.payment.clone(), command.clone()));
+            (Command::ReversePayment { reference, .. }, Outcome::PaymentReversed(reversed)) => {
+                self.reversals.push(returned(&reversed.payment, reference, None));
             }
             (Command::SettleRefund { payment, amount, reference }, _) => {
                 let payout = RecoveryCommand::RecordLostPayout {
@@ -193,15 +209,26 @@ impl Evidence {
                     amount: *amount,
                     reference: reference.clone(),
                 };
-                self.payouts.push((payment.clone(), *amount, payout.into()));
+                self.payouts.push(Returned { command: payout.into(), ..returned(payment, reference, Some(*amount)) });
             }
             (Command::Recovery(recovery), _) => {
-                if let RecoveryCommand::RecordLostPayout { payment, amount, .. } = &**recovery {
-                    self.payouts.push((payment.clone(), *amount, command.clone()));
+                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } = &**recovery {
+                    self.payouts.push(returned(payment, reference, Some(*amount)));
+                }
+            }
+            (Command::Refund(refund), outcome) => {
+                if let RefundCommand::Of(payment, RefundStep::RecordPayout { reference, .. }) = &**refund {
+                    self.payouts.push(returned(payment, reference, None));
+                } else if let Outcome::Refund(outcome) = outcome
+                    && let RefundOutcome::TransferFailed(failed) = &**outcome
+                {
+                    let stands = |it: &Returned| it.payment != failed.payment || it.reference != failed.failure.reference;
+                    self.reversals.retain(stands);
+                    self.payouts.retain(stands);
                 }
             }
             (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
-                self.payouts.retain(|(payment, ..)| *payment != correction.payment);
+                self.payouts.retain(|payout| payout.payment != correction.payment);
             }
             _ => {}
         }

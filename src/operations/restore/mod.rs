@@ -23,6 +23,7 @@ mod survivor_marks;
 pub mod survivors;
 mod target_history;
 pub(crate) mod trail;
+mod transfers;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

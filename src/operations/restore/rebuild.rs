@@ -8,13 +8,13 @@ use std::path::Path;
 use uuid::Uuid;
 
 use super::discarded::DiscardedWrites;
-use super::evidence::Evidence;
+use super::evidence::{Evidence, Returned};
 use super::inquiry::Inquiry;
 use super::old_members::OldMember;
 use super::trail::Trail;
 use super::{Loss, NewNode, Restored};
 use crate::domain::recovery::RecoveryCommand;
-use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, PaymentName, Rupiah};
+use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome};
 use crate::operations::backup::leases::{Chain, Successor, SuccessorSeries, Takeover, terms_of};
 use crate::operations::backup::manifest::Member;
 use crate::operations::backup::{Amount, Observer};
@@ -214,13 +214,13 @@ impl<'a> Rebuild<'a> {
             self.append_commands(term, &loss.commands).await?;
         }
         // A hold would refuse a reversal, and a lost payout needs the recovery.
-        for (payment, reversal) in &evidence.reversals {
-            self.repeat_if_due(term, payment, None, reversal).await?;
+        for reversal in &evidence.reversals {
+            self.repeat_if_due(term, reversal).await?;
         }
         if has_recovery_rules() {
             self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
-            for (payment, amount, payout) in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
-                self.repeat_if_due(term, payment, Some(*amount), payout).await?;
+            for payout in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
+                self.repeat_if_due(term, payout).await?;
             }
         }
         for revocation in &loss.revocations {
@@ -231,13 +231,8 @@ impl<'a> Rebuild<'a> {
 
     /// Repeats a discarded command that paid a refund which is due again, so that it is not paid
     /// twice. The kept ledger may refuse it, and it is then only listed.
-    async fn repeat_if_due(
-        &self,
-        term: u64,
-        payment: &PaymentName,
-        amount: Option<Rupiah>,
-        command: &Command,
-    ) -> Result<(), Failure> {
+    async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
+        let Returned { payment, amount, command, .. } = returned;
         let view = self.dir.ledger().view();
         let (refund, time) = (view.refund(payment).map_err(failure)?, view.totals().map_err(failure)?.ledger_time);
         if refund.is_some_and(|refund| refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)) {

@@ -8,7 +8,7 @@ use rocksdb::DB;
 
 use super::RocksView;
 use super::source::{ReadSource, Records};
-use crate::domain::{Change, DrillId, LedgerView, Totals};
+use crate::domain::{Change, DrillId, LedgerView, Payment, PaymentName, Totals};
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
     corrupt, decode_approval, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series,
@@ -32,6 +32,11 @@ impl LedgerScan {
     #[must_use]
     pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
         Self::new(self.view.of_ledger(drill))
+    }
+
+    /// Reads one payment of the scanned state.
+    pub(crate) fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
+        self.view.payment(name)
     }
 
     /// The stored metadata, including the stored digest.

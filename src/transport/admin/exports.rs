@@ -32,24 +32,36 @@ pub(crate) fn send_scan(
     let (meta, scanned_digest) = (scan.meta(), scan.digest()?);
     // Only intact records say what the indexes should hold. A drill's digest covers too few.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
+    let totals = Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
     let header = Item::Header(admin::ScanHeader {
         node_id,
         applied_index: meta.applied.map_or(0, |applied| applied.index),
         digest: meta.digest.to_string(),
         scanned_digest: scanned_digest.to_string(),
-        totals: Some(wire::totals(&Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? })),
+        totals: Some(wire::totals(&totals)),
         index_check: index_faults.map(|faults| admin::IndexCheck { faults: faults.iter().map(ToString::to_string).collect() }),
     });
     let mut sent = send(header);
     if sent.is_err() {
         return Ok(sent);
     }
+    // By the ledger's own time, so that every node's scan of one state is the same.
+    let (context, mut unread) = (totals.refund_context(totals.ledger_time), Ok(()));
     scan.visit(|record| {
         let item = match record {
             Change::Series(series) => Item::Series(wire::series(&series)),
             Change::Order(order) => Item::Order(wire::order(&order, Vec::new())),
             Change::Payment(payment) => Item::Payment(wire::payment(&payment, None)),
-            Change::Refund(refund) => Item::Refund(wire::refund(&refund)),
+            Change::Refund(refund) => match scan.payment(&refund.payment) {
+                Ok(Some(payment)) => Item::Refund(wire::refund_with_status(&refund, &payment, &context)),
+                // The reader's invariants report this.
+                Ok(None) => Item::Refund(wire::refund(&refund)),
+                Err(error) => {
+                    unread = Err(error);
+                    return ControlFlow::Break(());
+                }
+            },
+            Change::Approval(approval) => Item::Approval(wire::approval(&approval)),
             Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
             Change::Correction(correction) => Item::Correction(wire::correction(&correction)),
@@ -61,7 +73,7 @@ pub(crate) fn send_scan(
         sent = send(item);
         if sent.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     })?;
-    Ok(sent)
+    unread.map(|()| sent)
 }
 
 /// Streams the log page by page, up to and including index `until`.

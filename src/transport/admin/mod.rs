@@ -15,6 +15,7 @@ pub mod members;
 pub mod pagination;
 mod payments;
 pub(crate) mod recovery;
+mod refunds;
 mod serial_keys;
 mod service;
 pub(super) mod status;

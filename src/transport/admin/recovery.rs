@@ -4,12 +4,11 @@
 //! refuses to settle one, but a payout script pays before it settles. The list of refunds due
 //! therefore withholds them too.
 
-use std::time::Duration;
-
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::Admin;
+use super::refunds::Listed;
 use crate::consensus::Consistency;
 use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use crate::domain::{Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Rupiah, Series, Totals};
@@ -96,36 +95,7 @@ fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageErro
     })
 }
 
-/// Which unsettled refunds a list has. At any one time, one of the two lists is empty.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Listed {
-    Payable,
-    Held,
-}
-
 impl Admin {
-    pub(super) async fn refunds_page(
-        &self,
-        listed: Listed,
-        (page_size, page_token): (u32, &str),
-        within: Duration,
-    ) -> Result<admin::ListRefundsDueResponse, Failure> {
-        let (size, after) = (validate::page_size(page_size)?, validate::page_after(page_token)?);
-        let page = move |view: &RocksView| {
-            let totals = view.totals()?;
-            let is_held = holds_refunds(&totals);
-            // Read one extra record to learn whether there is another page.
-            let due = if is_held == (listed == Listed::Held) { view.refunds_due(after, size + 1)? } else { Vec::new() };
-            Ok((due, if is_held { totals.refunds_due() } else { 0 }))
-        };
-        let (mark, (mut due, refunds_held)) = self.handler.read(Consistency::Linearizable, within, page).await?;
-        let is_last = due.len() <= size;
-        due.truncate(size);
-        let next_page_token = due.last().filter(|_| !is_last).map(|refund| refund.due.to_string()).unwrap_or_default();
-        let refunds = due.iter().map(wire::refund).collect();
-        Ok(admin::ListRefundsDueResponse { mark: Some(mark), refunds, next_page_token, refunds_held })
-    }
-
     /// Executes a command that only changes the state of the recovery.
     async fn take_step<Q: Sync>(&self, request: &Request<Q>, step: RecoveryCommand) -> Result<v1::Receipt, Failure> {
         let command = Rights::of(request).attribute(step.into())?;

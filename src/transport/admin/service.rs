@@ -4,8 +4,8 @@ use futures_util::stream::{self, BoxStream};
 use tonic::{Request, Response, Status};
 
 use super::exports::{export, export_failure, export_of_drill, send_scan};
-use super::recovery::{self, Listed};
-use super::{Admin, audit_stream, status};
+use super::refunds::Listed;
+use super::{Admin, audit_stream, recovery, status};
 use crate::consensus::{Consistency, TransferError};
 use crate::domain::{LedgerView, Outcome};
 use crate::limits;
@@ -194,7 +194,7 @@ impl AdminService for Admin {
         request: Request<admin::ListRefundsDueRequest>,
     ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
         let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
-        let page = self.refunds_page(Listed::Payable, (request.page_size, &request.page_token), within);
+        let page = self.refunds_page(Listed::PayableByHand, (request.page_size, &request.page_token), within);
         self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
     }
 
@@ -232,15 +232,14 @@ impl AdminService for Admin {
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
                 let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
                 let read = move |view: &RocksView, from: &[u8]| {
-                    let pick = |payment| filter.select(view, payment);
+                    let context = wire::refund_context(&view.totals()?);
+                    let pick = |payment| Ok(filter.select(view, payment)?.map(|it| wire::payment_with_refund(&it, &context)));
                     match filter.order {
                         Some(order) => view.order_payments_page(order, from, size, pick),
                         None => view.payments_page(from, size, filter.gateway.as_ref(), pick),
                     }
                 };
                 let (mark, payments, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
-                let to_wire = |(payment, refund): &(_, Option<_>)| wire::payment(payment, refund.as_ref().map(wire::refund));
-                let payments = payments.iter().map(to_wire).collect();
                 Ok(Response::new(admin::ListPaymentsResponse { mark: Some(mark), payments, next_page_token }))
             })
             .await

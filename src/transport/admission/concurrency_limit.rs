@@ -16,7 +16,7 @@ use crate::limits;
 use crate::transport::admission::adaptive_limit::AdaptiveLimit;
 use crate::transport::methods::CallKind;
 
-pub(crate) const KINDS: usize = 8;
+pub(crate) const KINDS: usize = 9;
 
 impl CallKind {
     pub(crate) const ALL: [Self; KINDS] = [
@@ -28,6 +28,7 @@ impl CallKind {
         Self::Stream,
         Self::Webhook,
         Self::Public,
+        Self::PayoutLink,
     ];
 
     /// Returns the priority class under which a shed call is counted. Reads have none. A stream
@@ -36,7 +37,7 @@ impl CallKind {
         match self {
             Self::Confirmation | Self::Webhook => Some(PriorityClass::Confirmation),
             Self::Stamping => Some(PriorityClass::Stamping),
-            Self::Read | Self::Public => None,
+            Self::Read | Self::Public | Self::PayoutLink => None,
             Self::NewOrder => Some(PriorityClass::NewOrder),
             Self::Batch | Self::Stream => Some(PriorityClass::Batch),
         }
@@ -53,6 +54,7 @@ impl CallKind {
             Self::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
             Self::Webhook => (limits::CALLS_MAX, limits::WEBHOOKS_IN_FLIGHT_MAX),
             Self::Public => (limits::CALLS_NEW_ORDER_MAX, limits::PUBLIC_CALLS_MAX),
+            Self::PayoutLink => (limits::CALLS_NEW_ORDER_MAX, limits::PAYOUT_LINK_CALLS_MAX),
         };
         CallLimits { all_max, own_max }
     }
@@ -66,6 +68,7 @@ impl CallKind {
             Self::Stream => format!("{own_max} streams are already open"),
             Self::Webhook => format!("{own_max} webhook notifications are in flight"),
             Self::Public => format!("{own_max} public checks are in flight"),
+            Self::PayoutLink => format!("{own_max} requests for payout links are in flight"),
         };
         format!("{own_limit}, or too many calls are in flight in total")
     }

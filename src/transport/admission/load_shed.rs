@@ -459,7 +459,7 @@ mod tests {
             CallKind::Confirmation | CallKind::Webhook => 4,
             CallKind::Stamping => 3,
             CallKind::Read => 2,
-            CallKind::NewOrder | CallKind::Batch | CallKind::Stream | CallKind::Public => 1,
+            CallKind::NewOrder | CallKind::Batch | CallKind::Stream | CallKind::Public | CallKind::PayoutLink => 1,
         };
         let shedder = shedder(|kind| CallLimits { all_max: all_max(kind), ..WIDE }, Arc::default());
         let _first = admitted(&shedder, GET_ORDER);

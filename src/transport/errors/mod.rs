@@ -93,6 +93,7 @@ reasons! {
     Rehearsal "REHEARSAL" FailedPrecondition None;
     NotRestored "NOT_RESTORED" FailedPrecondition None;
     LeaseStale "LEASE_STALE" FailedPrecondition None;
+    TransferFailed "TRANSFER_FAILED" FailedPrecondition None;
     SeriesReused "SERIES_REUSED" AlreadyExists None;
     OrderIdReused "ORDER_ID_REUSED" AlreadyExists None;
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
@@ -117,7 +118,13 @@ reasons! {
     OrderExhausted "ORDER_EXHAUSTED" FailedPrecondition None;
     BalanceExhausted "BALANCE_EXHAUSTED" FailedPrecondition None;
     NoReplacement "NO_REPLACEMENT" FailedPrecondition None;
+    AttemptStale "ATTEMPT_STALE" Aborted None;
+    AttemptOpen "ATTEMPT_OPEN" FailedPrecondition None;
+    RefundClaimed "REFUND_CLAIMED" FailedPrecondition None;
     RecoveryOpen "RECOVERY_OPEN" FailedPrecondition None;
+    PaymentDisputed "PAYMENT_DISPUTED" FailedPrecondition None;
+    RefundNotAutomatic "REFUND_NOT_AUTOMATIC" FailedPrecondition None;
+    DailyCapReached "DAILY_CAP_REACHED" FailedPrecondition None;
     VoidWindowClosed "VOID_WINDOW_CLOSED" FailedPrecondition None;
     RefundAmountWrong "REFUND_AMOUNT_WRONG" FailedPrecondition None;
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" FailedPrecondition None;
@@ -127,9 +134,14 @@ reasons! {
     RefundSettled "REFUND_SETTLED" FailedPrecondition None;
     ReversalTooLarge "REVERSAL_TOO_LARGE" FailedPrecondition None;
     ReversalsFull "REVERSALS_FULL" FailedPrecondition None;
+    TransfersFull "TRANSFERS_FULL" FailedPrecondition None;
+    CallerUnknown "CALLER_UNKNOWN" FailedPrecondition None;
     ReceiptConflict "RECEIPT_CONFLICT" FailedPrecondition None;
+    ApprovalRequired "APPROVAL_REQUIRED" FailedPrecondition None;
     /// A code is not that of an issued stamp.
     StampUnknown "STAMP_UNKNOWN" NotFound None;
+    /// Xendit will not make a payout link.
+    GatewayRejected "GATEWAY_REJECTED" FailedPrecondition None;
     // Admin calls.
     AlreadyInitialized "ALREADY_INITIALIZED" FailedPrecondition None;
     MembersInvalid "MEMBERS_INVALID" FailedPrecondition None;
@@ -178,6 +190,7 @@ reasons! {
     StorageFailed "STORAGE_FAILED" Internal Unknown;
     NodeStopped "NODE_STOPPED" Unavailable Unknown;
     AccessRevoked "ACCESS_REVOKED" Unauthenticated Unknown;
+    GatewayUnavailable "GATEWAY_UNAVAILABLE" Unavailable Unknown;
     InitIncomplete "INIT_INCOMPLETE" Unavailable Unknown;
     FinalizeIncomplete "FINALIZE_INCOMPLETE" Unavailable Unknown;
 }
@@ -360,11 +373,13 @@ mod tests {
 
     const PROTO: &str = concat!(
         include_str!("../../../proto/stampede/v1/issuance.proto"),
+        include_str!("../../../proto/stampede/v1/payout_links.proto"),
         include_str!("../../../proto/stampede/v1/receipts.proto"),
         include_str!("../../../proto/stampede/v1/stamps.proto"),
         include_str!("../../../proto/stampede/admin/v1/admin.proto"),
         include_str!("../../../proto/stampede/admin/v1/keys.proto"),
         include_str!("../../../proto/stampede/admin/v1/payments.proto"),
+        include_str!("../../../proto/stampede/admin/v1/refunds.proto"),
         include_str!("../../../proto/stampede/raft/v1/raft.proto"),
     );
 

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::{Issuance, receipts};
 use crate::domain::ledger::payment_ids;
+use crate::domain::payment::status::RefundContext;
 use crate::domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
 use crate::limits;
 use crate::proto::v1;
@@ -28,13 +29,16 @@ impl<N: LedgerNode> Issuance<N> {
             let payments = N::indexed(view).map(|view| view.payments_of_order(id, limits::ORDER_PAYMENTS_SHOWN_MAX));
             // A receipt would bring back stamps that are void.
             let sale = receipts::sale_of(view, &order)?.filter(|_| order.valid_stamps() == order.quantity.get());
-            let recovery = view.totals()?.recovery;
+            let totals = view.totals()?;
+            let (recovery, context) = (&totals.recovery, wire::refund_context(&totals));
             let series = if recovery.has_begun() { view.series(order.series)? } else { None };
             let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
-            Ok(Some((order, payments.transpose()?.unwrap_or_default(), sale, unconfirmed)))
+            let payments = payments.transpose()?.unwrap_or_default();
+            let shown: Vec<_> = payments.payments.iter().map(|it| with_refund(it, &context, rights.caller())).collect();
+            Ok(Some((order, (shown, payments.has_more), sale, unconfirmed)))
         };
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;
-        let Some((order, payments, sale, unconfirmed)) = found else {
+        let Some((order, (payments, has_more_payments), sale, unconfirmed)) = found else {
             let message = format!("no order {id} as of index {}", mark.read_index);
             return Err(Failure::new(Reason::OrderUnknown, message)
                 .about("order", id.to_string())
@@ -49,8 +53,8 @@ impl<N: LedgerNode> Issuance<N> {
             recovery_receipt: self.handler.receipt_of_sale(sale.filter(|_| !codes.is_empty()), until).await?,
             unconfirmed,
             order: Some(wire::order(&order, codes)),
-            payments: payments.payments.iter().map(with_refund).collect(),
-            has_more_payments: payments.has_more,
+            payments,
+            has_more_payments,
         })
     }
 
@@ -64,7 +68,8 @@ impl<N: LedgerNode> Issuance<N> {
         let (asked, consistency) = (name.clone(), validate::consistency(request.consistency)?);
         let look_up = move |view: &N::View| {
             let Some(payment) = visible_payment(view, &asked, rights.caller())? else { return Ok(None) };
-            view.refund(&payment.name).map(|refund| Some((payment, refund)))
+            let (refund, context) = (view.refund(&payment.name)?, wire::refund_context(&view.totals()?));
+            Ok(Some(with_refund(&(payment, refund), &context, rights.caller())))
         };
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;
         let Some(found) = found else {
@@ -72,12 +77,19 @@ impl<N: LedgerNode> Issuance<N> {
             let failure = Failure::new(Reason::PaymentUnknown, message).about("payment", name.to_string());
             return Err(failure.with("read_index", mark.read_index));
         };
-        Ok(v1::GetPaymentResponse { mark: Some(mark), payment: Some(with_refund(&found)) })
+        Ok(v1::GetPaymentResponse { mark: Some(mark), payment: Some(found) })
     }
 }
 
-fn with_refund((payment, refund): &(Payment, Option<Refund>)) -> v1::Payment {
-    wire::payment(payment, refund.as_ref().map(wire::refund))
+/// A claim names one of the seller's staff, so callers from outside do not get it.
+fn with_refund(found: &(Payment, Option<Refund>), context: &RefundContext, caller: Option<Caller>) -> v1::Payment {
+    let mut payment = wire::payment_with_refund(found, context);
+    if let Some(refund) = &mut payment.refund
+        && caller.is_some_and(|caller| matches!(caller.role, Role::Portal | Role::Gateway))
+    {
+        refund.claim = None;
+    }
+    payment
 }
 
 /// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its

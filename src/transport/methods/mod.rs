@@ -61,6 +61,8 @@ pub(crate) enum CallKind {
     Webhook,
     /// A check of a stamp that needs no credentials. It is shed first.
     Public,
+    /// A request that waits for a gateway, so its latency is not that of a write.
+    PayoutLink,
 }
 
 /// The sides of a call that send a stream of messages.

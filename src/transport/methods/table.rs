@@ -103,6 +103,10 @@ methods! {
     "stampede.v1.ReceiptService" {
         pub(crate) redeem_receipt: client("RedeemReceipt", Stamping, Roles(&[Portal, Clerk])).post("/v1/receipts");
     }
+    "stampede.v1.PayoutLinkService" {
+        pub(crate) request_payout_link: client("RequestPayoutLink", CallKind::PayoutLink, Roles(&[Portal]))
+            .post("/v1/payments/{gateway}/{payment_id}/payout-link");
+    }
     "stampede.admin.v1.AdminService" {
         pub init: admin("Init", OPERATOR).served_while_behind();
         pub get_status: admin("GetStatus", Roles(&[Clerk, Auditor, Operator, Drill])).served_while_behind();
@@ -139,6 +143,18 @@ methods! {
         pub reverse_payment: admin("ReversePayment", Roles(&[Gateway, Clerk, Drill]));
         pub correct_entry: admin("CorrectEntry", Roles(&[Clerk, Drill]));
         pub void_for_seller_fault: admin("VoidForSellerFault", Roles(&[Clerk, Drill]));
+    }
+    "stampede.admin.v1.RefundService" {
+        pub(crate) get_refund_policy: admin("GetRefundPolicy", Roles(&[Clerk, Auditor, Operator, Drill]));
+        pub(crate) set_refund_policy: admin("SetRefundPolicy", Roles(&[Drill]));
+        pub(crate) list_refunds: admin("ListRefunds", BOOKKEEPERS);
+        pub(crate) claim_refund: admin("ClaimRefund", Roles(&[Clerk, Drill]));
+        pub(crate) unclaim_refund: admin("UnclaimRefund", Roles(&[Clerk, Drill]));
+        pub(crate) retry_refund: admin("RetryRefund", Roles(&[Clerk, Drill]));
+        pub(crate) abandon_attempt: admin("AbandonAttempt", Roles(&[Clerk, Drill]));
+        pub(crate) open_dispute: admin("OpenDispute", Roles(&[Gateway, Clerk, Drill]));
+        pub(crate) fail_transfer: admin("FailTransfer", Roles(&[Gateway, Clerk, Drill]));
+        pub(crate) approve_entry: admin("ApproveEntry", Roles(&[Clerk, Drill]));
     }
     "stampede.admin.v1.RecoveryService" {
         pub(crate) get_recovery: admin("GetRecovery", Roles(&[Clerk, Auditor, Operator]));

@@ -67,6 +67,7 @@ fn writes() -> impl Iterator<Item = &'static Method> {
 #[test]
 fn the_writes_are_the_methods_with_a_body() {
     let posts = all().filter(|(_, method)| method.route.is_some_and(|route| route.method == "POST"));
+    let posts = posts.filter(|(_, method)| method.kind != Some(CallKind::PayoutLink));
     assert_eq!(posts.map(|(_, method)| method.name).collect::<BTreeSet<_>>(), writes().map(|method| method.name).collect());
 }
 

@@ -109,7 +109,9 @@ pub(super) fn http_status(reason: Reason) -> StatusCode {
         (Effect::None, Code::Unauthenticated) => StatusCode::UNAUTHORIZED,
         (Effect::None, Code::PermissionDenied) => StatusCode::FORBIDDEN,
         (Effect::None, Code::NotFound | Code::Unimplemented) => StatusCode::NOT_FOUND,
-        (Effect::None, Code::AlreadyExists | Code::FailedPrecondition | Code::ResourceExhausted) => StatusCode::CONFLICT,
+        (Effect::None, Code::AlreadyExists | Code::FailedPrecondition | Code::ResourceExhausted | Code::Aborted) => {
+            StatusCode::CONFLICT
+        }
         (Effect::None, _) => StatusCode::BAD_REQUEST,
     }
 }

@@ -25,6 +25,7 @@ use crate::proto::admin::lease_service_server::LeaseServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::payment_service_server::PaymentServiceServer;
 use crate::proto::admin::recovery_service_server::RecoveryServiceServer;
+use crate::proto::admin::refund_service_server::RefundServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::transport::admin::Admin;
 use crate::transport::admin::support::Diagnostics;
@@ -39,8 +40,8 @@ use crate::transport::rest::{self, Rest};
 use crate::transport::security::{Guarded, Remote};
 use crate::transport::wire::deadline;
 
-/// Serves the admin port: administration, members, keys, payments, support, backups, recovery, the
-/// console, health and reflection.
+/// Serves the admin port: administration, members, keys, payments, refunds, support, backups,
+/// recovery, the console, health and reflection.
 ///
 /// # Errors
 /// The listener failed.
@@ -73,11 +74,13 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
     let console = accepting!(ConsoleServiceServer::new(admin.console(node.clone())), CALL_BYTES_MAX);
     let support = accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
     let payments_of = |admin: &Admin| accepting!(PaymentServiceServer::new(admin.payments()), CALL_BYTES_MAX);
+    let refunds_of = |admin: Admin| accepting!(RefundServiceServer::new(admin), CALL_BYTES_MAX);
     let secrets_of = |admin: Admin| accepting!(DrillLedgerServiceServer::new(admin), CALL_BYTES_MAX);
     let service_of = |admin| accepting!(AdminServiceServer::new(admin), CLIENT_MESSAGE_BYTES_MAX);
-    let [for_service, for_payments, for_secrets] = [(); 3].map(|()| admin.clone());
+    let [for_service, for_payments, for_refunds, for_secrets] = [(); 4].map(|()| admin.clone());
     let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.of_drill(drill))))
         .add_service(PerDrill::new(move |drill| payments_of(&for_payments.of_drill(drill))))
+        .add_service(PerDrill::new(move |drill| refunds_of(for_refunds.of_drill(drill))))
         .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.of_drill(drill))))
         .add_service(support.clone());
     let real = standard_services(proto::OPERATOR_DESCRIPTORS, signals)?
@@ -86,6 +89,7 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
         .add_service(accepting!(KeyServiceServer::new(admin.keys()), CLIENT_MESSAGE_BYTES_MAX))
         .add_service(accepting!(LeaseServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(payments_of(&admin))
+        .add_service(refunds_of(admin.clone()))
         .add_service(accepting!(RecoveryServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)

@@ -1,5 +1,6 @@
-//! Validated filters of order and payment lists.
+//! Validated filters of the lists of orders, payments and refunds.
 
+use crate::domain::payment::status::RefundStatus;
 use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, OrderId, Payment, Refund};
 use crate::proto::{admin, v1};
 use crate::transport::wire;
@@ -20,6 +21,18 @@ pub struct PaymentFilter {
     pub account: Option<AccountId>,
     pub order: Option<OrderId>,
     pub recorded: Period,
+}
+
+pub(crate) struct RefundFilter {
+    pub(super) states: Vec<v1::RefundState>,
+    pub(super) payers: Vec<v1::RefundPayer>,
+}
+
+impl RefundFilter {
+    pub(crate) fn matches(&self, status: &RefundStatus) -> bool {
+        matches_any(&self.states, wire::refund_state(status.state))
+            && matches_any(&self.payers, wire::refund_payer(status.payer))
+    }
 }
 
 /// Half-open range of ledger time, `from..until`.

@@ -3,9 +3,11 @@
 
 use std::iter::once;
 
-use super::{idr, key_rotation, ms, payments, recovery};
+use super::{idr, key_rotation, ms, payments, recovery, refunds};
+use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use crate::domain::{
     Command, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ReversedPayment, Rupiah,
+    SettlementReference,
 };
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::{admin, v1};
@@ -81,6 +83,7 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         }
         Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
         Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
+        Command::Refund(command) => Logged::Refund(refunds::logged(command)),
     }
 }
 
@@ -124,6 +127,7 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
         }
         (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
         (Command::Recovery(command), outcome) => return recovery::events(command, outcome, now),
+        (Command::Refund(command), outcome) => refund_event(command, outcome),
         (_, Outcome::EntryCorrected(correction)) => {
             let voided = correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
             return once(Event::EntryCorrected(super::correction(correction))).chain(voided).collect();
@@ -157,6 +161,30 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
     vec![event]
 }
 
+/// Returns the event of a command that took effect, unless it was a reversal.
+fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
+    match (command, outcome) {
+        (
+            RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. }),
+            Outcome::RefundSettled,
+        ) => refund_settled(payment, *amount, reference),
+        (_, Outcome::Refund(outcome)) => match &**outcome {
+            RefundOutcome::TransferFailed(failed) => Event::TransferFailed(refunds::transfer_failed(failed)),
+            RefundOutcome::Done => Event::RefundStep(refunds::logged(command)),
+        },
+        _ => Event::RefundStep(refunds::logged(command)),
+    }
+}
+
+pub(super) fn refund_settled(payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) -> Event {
+    Event::RefundSettled(admin::SettleRefundRequest {
+        gateway: payment.gateway.to_string(),
+        payment_id: payment.payment_id.to_string(),
+        amount_idr: idr(amount),
+        reference: reference.to_string(),
+    })
+}
+
 pub(super) fn payment_recorded(
     payment: &PaymentName,
     order: OrderId,
@@ -182,14 +210,7 @@ pub(super) fn payment_recorded(
 fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
     let ReversedPayment { payment, order, reversal } = reversed;
     let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));
-    let settled = reversal.settles_refund.then(|| {
-        Event::RefundSettled(admin::SettleRefundRequest {
-            gateway: payment.gateway.to_string(),
-            payment_id: payment.payment_id.to_string(),
-            amount_idr: idr(reversal.refund_part),
-            reference: reversal.reference.to_string(),
-        })
-    });
+    let settled = reversal.settles_refund.then(|| refund_settled(payment, reversal.refund_part, &reversal.reference));
     once(Event::PaymentReversed(super::reversed_payment(reversed))).chain(voided).chain(settled).collect()
 }
 

@@ -8,12 +8,19 @@ pub mod filters;
 mod history;
 mod payments;
 pub(crate) mod recovery;
+mod refunds;
 pub(crate) mod repairs;
 pub mod validate;
+pub(crate) mod validate_refunds;
 
 pub(crate) use history::events;
 pub use history::logged_command;
 pub use payments::{correction, payment_state_of, reversed_payment};
+pub use refunds::refund;
+pub(crate) use refunds::{
+    approval, payment_with_refund, refund_context, refund_in, refund_payer, refund_policy, refund_state, refund_with_status,
+    transfer_failed,
+};
 
 use crate::domain::stamping::Origin;
 use crate::domain::{
@@ -135,6 +142,10 @@ pub fn payment(payment: &Payment, refund: Option<v1::Refund>) -> v1::Payment {
         aliases: payment.aliases.iter().map(ToString::to_string).collect(),
         reversals: payment.reversals.iter().map(payments::reversal).collect(),
         lost_idr: idr(payment.lost),
+        method: payments::method(payment.method),
+        open_disputes: payment.open_disputes().map(ToString::to_string).collect(),
+        failed_transfers: payment.failures.iter().map(refunds::failed_transfer).collect(),
+        paid_links: payment.paid_links.iter().map(ToString::to_string).collect(),
     }
 }
 
@@ -149,25 +160,7 @@ pub const fn refund_reason(reason: RefundReason) -> v1::RefundReason {
         RefundReason::NoStock => v1::RefundReason::NoStock,
         RefundReason::Void => v1::RefundReason::Void,
         RefundReason::SellerFault => v1::RefundReason::SellerFault,
-    }
-}
-
-#[must_use]
-pub fn refund(refund: &Refund) -> v1::Refund {
-    let settled = refund.settled.as_ref().map(|settled| v1::Settlement {
-        reference: settled.reference.as_str().to_owned(),
-        position: Some(position(settled.place)),
-        settled_at_ms: ms(settled.at.0),
-    });
-    v1::Refund {
-        payment: Some(payment_name(&refund.payment)),
-        order_id: refund.order.to_string(),
-        amount_idr: idr(refund.amount),
-        reason: refund_reason(refund.reason).into(),
-        due: Some(position(refund.due)),
-        due_at_ms: ms(refund.due_at.0),
-        settled,
-        returned_idr: idr(refund.returned),
+        RefundReason::ReversalUndone => v1::RefundReason::ReversalUndone,
     }
 }
 

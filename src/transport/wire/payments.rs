@@ -1,6 +1,7 @@
 //! Wire forms of reversals, corrections and the requests that record them.
 
 use super::{idr, ms, payment_name, payment_outcome, payment_state, position};
+use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{
     Correction, CorrectionReason, OrderId, Payment, PaymentDetails, PaymentName, Place, Refund, Reversal, ReversalKind,
     ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
@@ -18,7 +19,11 @@ pub fn payment_state_of(payment: &Payment, refund: Option<&Refund>) -> admin::Pa
     }
 }
 
-const fn reversal_kind(kind: ReversalKind) -> v1::ReversalKind {
+pub(super) fn method(method: Option<PaymentMethod>) -> String {
+    method.map_or("", PaymentMethod::name).to_owned()
+}
+
+pub(super) const fn reversal_kind(kind: ReversalKind) -> v1::ReversalKind {
     match kind {
         ReversalKind::Refund => v1::ReversalKind::Refund,
         ReversalKind::Chargeback => v1::ReversalKind::Chargeback,
@@ -84,6 +89,7 @@ pub(super) fn record_request(
         fee_idr: idr(details.fee),
         other_ids: details.other_ids.iter().map(ToString::to_string).collect(),
         exclusive_id: details.exclusive_id.as_ref().map(ToString::to_string).unwrap_or_default(),
+        method: method(details.method),
     }
 }
 
@@ -98,11 +104,7 @@ pub(super) fn reverse_request(
         payment_id: payment.payment_id.to_string(),
         reference: reference.to_string(),
         kind: reversal_kind(kind).into(),
-        amount: match amount {
-            ReversedAmount::Part(part) => Some(Amount::AmountIdr(idr(part))),
-            ReversedAmount::Total(total) => Some(Amount::TotalIdr(idr(total))),
-            ReversedAmount::Whole => None,
-        },
+        amount: super::refunds::stated(amount, Amount::AmountIdr, Amount::TotalIdr),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The commands of a recovery on the wire. Their events are those of the ordinary commands that
 //! they stand for, so a consumer needs to know nothing of them.
 
-use super::history::{order_ended, order_voided, payment_recorded};
+use super::history::{order_ended, order_voided, payment_recorded, refund_settled};
 use super::{correction, idr, ms, payment_name, payments, serial_range};
 use crate::domain::recovery::{LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects};
 use crate::domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
@@ -70,12 +70,7 @@ pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTi
         })],
         (RecoveryCommand::RecordLostPayout { payment, amount, reference }, _) => {
             let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome { Some(*order) } else { None };
-            let settled = Event::RefundSettled(admin::SettleRefundRequest {
-                gateway: payment.gateway.to_string(),
-                payment_id: payment.payment_id.to_string(),
-                amount_idr: idr(*amount),
-                reference: reference.to_string(),
-            });
+            let settled = refund_settled(payment, *amount, reference);
             voided.map(|order| order_voided(order, *amount)).into_iter().chain([settled]).collect()
         }
         _ => Vec::new(),

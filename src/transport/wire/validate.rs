@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use crate::consensus::Consistency;
 use crate::domain::names::InvalidValue;
+use crate::domain::payment::method::PaymentMethod;
 use crate::domain::series::SeriesTerms;
 use crate::domain::{
     AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId, PaymentDetails, PaymentId,
@@ -36,6 +37,15 @@ enum Limit {
 }
 
 impl BadField {
+    pub(super) const fn new(field: &'static str, limit: &'static str) -> Self {
+        Self { field, limit: Limit::Text(limit) }
+    }
+
+    pub(super) const fn renamed(mut self, field: &'static str) -> Self {
+        self.field = field;
+        self
+    }
+
     /// `path` is empty or ends with a dot.
     #[must_use]
     pub fn under(self, path: &str) -> Failure {
@@ -53,7 +63,7 @@ impl From<BadField> for Failure {
     }
 }
 
-trait Field<T> {
+pub(super) trait Field<T> {
     fn field(self, field: &'static str) -> Result<T, BadField>;
 }
 
@@ -83,9 +93,24 @@ pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, Bad
         fee: Rupiah::from_idr(request.fee_idr.try_into().map_err(negative)?),
         other_ids: request.other_ids.iter().map(|id| PaymentId::new(id)).collect::<Result<_, _>>().field("other_ids")?,
         exclusive_id: exclusive_id.transpose().field("exclusive_id")?,
+        method: (!request.method.is_empty()).then(|| payment_method(&request.method)).transpose()?,
     };
     details.check(amount).map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
     Ok(Command::record_payment(payment, order, amount, details))
+}
+
+fn payment_method(name: &str) -> Result<PaymentMethod, BadField> {
+    let limit = "must be empty, virtual_account, retail_outlet, qris, gopay, shopeepay, dana, ovo, linkaja, astrapay, card, \
+                 kredivo, akulaku or other";
+    PaymentMethod::named(name).ok_or(BadField::new("method", limit))
+}
+
+pub(super) const fn reversal_kind(kind: v1::ReversalKind) -> Result<ReversalKind, BadField> {
+    match kind {
+        v1::ReversalKind::Refund => Ok(ReversalKind::Refund),
+        v1::ReversalKind::Chargeback => Ok(ReversalKind::Chargeback),
+        v1::ReversalKind::Unspecified => Err(BadField::new("kind", "must be REFUND or CHARGEBACK")),
+    }
 }
 
 pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command, BadField> {
@@ -93,13 +118,7 @@ pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command
     Ok(Command::ReversePayment {
         payment: payment_name(&request.gateway, &request.payment_id)?,
         reference: SettlementReference::new(&request.reference).field("reference")?,
-        kind: match request.kind() {
-            v1::ReversalKind::Refund => ReversalKind::Refund,
-            v1::ReversalKind::Chargeback => ReversalKind::Chargeback,
-            v1::ReversalKind::Unspecified => {
-                return Err(BadField { field: "kind", limit: Limit::Text("must be REFUND or CHARGEBACK") });
-            }
-        },
+        kind: reversal_kind(request.kind())?,
         amount: match request.amount {
             Some(Amount::AmountIdr(idr)) => ReversedAmount::Part(Rupiah::payment(idr).field("amount_idr")?),
             Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(Rupiah::payment(idr).field("total_idr")?),
@@ -280,23 +299,26 @@ fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, Bad
     Ok(period)
 }
 
-/// Parses a filter's states. Duplicates are rejected, which bounds the filter's length.
-fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'static str) -> Result<Vec<T>, BadField> {
-    let bad = |words| BadField { field: "states", limit: Limit::Text(words) };
-    let mut states = Vec::new();
-    for state in asked {
+/// Parses the values of an enum in a filter. Duplicates are rejected, which bounds its length.
+pub(super) fn distinct_values<T: TryFrom<i32> + Default + PartialEq>(
+    field: &'static str,
+    asked: &[i32],
+    allowed: &'static str,
+) -> Result<Vec<T>, BadField> {
+    let mut values = Vec::new();
+    for value in asked {
         // 0 is UNSPECIFIED, which is also the default.
-        let state = T::try_from(*state).ok().filter(|state| *state != T::default()).ok_or_else(|| bad(allowed))?;
-        if states.contains(&state) {
-            return Err(bad("must not repeat a state"));
+        let value = T::try_from(*value).ok().filter(|value| *value != T::default()).ok_or(BadField::new(field, allowed))?;
+        if values.contains(&value) {
+            return Err(BadField::new(field, "must not repeat a value"));
         }
-        states.push(state);
+        values.push(value);
     }
-    Ok(states)
+    Ok(values)
 }
 
 pub fn order_states(asked: &[i32]) -> Result<Vec<v1::OrderState>, BadField> {
-    states(asked, "must be OrderState values other than UNSPECIFIED")
+    distinct_values("states", asked, "must be OrderState values other than UNSPECIFIED")
 }
 
 pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, BadField> {
@@ -309,7 +331,7 @@ pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, B
 
 pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFilter, BadField> {
     Ok(PaymentFilter {
-        states: states(&request.states, "must be PaymentState values other than UNSPECIFIED")?,
+        states: distinct_values("states", &request.states, "must be PaymentState values other than UNSPECIFIED")?,
         gateway: optional(&request.gateway, Gateway::new).field("gateway")?,
         account: optional(&request.account_id, AccountId::new).field("account_id")?,
         order: optional(&request.order_id, OrderId::parse).field("order_id")?,
@@ -384,6 +406,12 @@ pub fn cluster_name(name: &str) -> Result<(), BadField> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unknown_method_is_answered_with_every_known_one() {
+        let message = Failure::from(payment_method("QRIS").unwrap_err()).message;
+        assert!(PaymentMethod::ALL.iter().all(|method| message.contains(method.name())), "{message}");
+    }
 
     #[test]
     fn account_id_rejects_personal_numbers_only() {

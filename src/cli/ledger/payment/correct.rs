@@ -6,8 +6,9 @@ use serde_json::json;
 use super::{PaymentArgs, confirm, entry, fetch};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::ledger::approve::{self, ApproveArgs, Entry};
 use crate::cli::ledger::describe_receipt;
-use crate::cli::output::{self, Record, rupiah};
+use crate::cli::output::{self, Record, note, rupiah};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
 use crate::proto::admin::{CorrectEntryRequest, Correction};
@@ -30,6 +31,8 @@ pub(crate) struct CorrectArgs {
     /// Skip the confirmation prompt, for scripts; needs --entry
     #[arg(long, requires = "entry")]
     yes: bool,
+    #[command(flatten)]
+    approval: ApproveArgs,
 }
 
 fn parse_entry(text: &str) -> Result<Position, &'static str> {
@@ -43,11 +46,18 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
         None => {
             let payment = fetch(global, args.payment.name()).await?;
             let (wrong, question) = choose_entry(&payment, &args)?;
-            confirm(&question, &format!("--entry {} --yes", entry(wrong)))?;
+            if args.approval.approve {
+                note!("{question}");
+            } else {
+                confirm(&question, &format!("--entry {} --yes", entry(wrong)))?;
+            }
             let name = payment.name.unwrap_or_default();
             ((name.gateway, name.payment_id), wrong)
         }
     };
+    if args.approval.approve {
+        return approve::run(global, (&gateway, &payment_id), Entry::Correction(wrong)).await;
+    }
     let again = format!("repeat the command with --entry {} --yes", entry(wrong));
     let call = Call::write("correcting the entry", format!("stampede payment get {gateway}/{payment_id}"), again);
     let message = CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };

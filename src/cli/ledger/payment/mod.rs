@@ -1,7 +1,9 @@
-//! `payment get|list|reverse|correct`: recorded payments and what became of them.
+//! `payment get|list|reverse|correct|dispute|reinstate`: recorded payments and what became of them.
 
 pub(super) mod correct;
 pub(super) mod reverse;
+pub(super) mod status;
+pub(super) mod undo;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -27,7 +29,7 @@ pub(crate) enum PaymentCommand {
     /// Record a refund or chargeback at the gateway that no notification has recorded
     ///
     /// The money first pays the payment's refund, if one is due. The rest voids unused stamps, or
-    /// is a loss if they are used. A reversal cannot be undone.
+    /// is a loss if they are used. If the money comes back, use `payment reinstate`.
     #[command(after_help = examples!("stampede payment reverse xendit/inv-1 --kind chargeback --reference dispute-7"))]
     Reverse(reverse::ReverseArgs),
     /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
@@ -36,6 +38,18 @@ pub(crate) enum PaymentCommand {
     /// that it issued are voided. After a corrected settlement the refund is due again.
     #[command(after_help = examples!("stampede payment correct manual/receipt-1 --reason wrong-order"))]
     Correct(correct::CorrectArgs),
+    /// Record that the buyer's bank disputes a payment, which holds its refund
+    ///
+    /// End the dispute under the same reference: with `payment reverse --kind chargeback` if it is
+    /// lost, or with `payment reinstate` if it is won.
+    #[command(after_help = examples!("stampede payment dispute xendit/inv-1 --reference dispute-7"))]
+    Dispute(undo::DisputeArgs),
+    /// Record that a dispute was won, or that the money of a reversal came back
+    ///
+    /// Stamps that the reversal voided stay void, so their value becomes a refund due. So does what
+    /// it had paid of a refund.
+    #[command(after_help = examples!("stampede payment reinstate xendit/inv-1 --reference dispute-7"))]
+    Reinstate(undo::UndoArgs),
 }
 
 /// Arguments that identify a payment.
@@ -53,6 +67,11 @@ impl PaymentArgs {
         let (gateway, payment_id) = name.split_once('/').unwrap_or((&name, ""));
         (input::trim(gateway).to_ascii_lowercase(), input::trim(payment_id).to_owned())
     }
+
+    /// For a command that may be given no payment.
+    pub(super) fn optional_name(&self) -> Option<(String, String)> {
+        (!self.payment.is_empty()).then(|| self.name())
+    }
 }
 
 pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), Failure> {
@@ -61,6 +80,8 @@ pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), 
         PaymentCommand::List(args) => list::payments(global, args).await,
         PaymentCommand::Reverse(args) => reverse::run(global, args).await,
         PaymentCommand::Correct(args) => correct::run(global, args).await,
+        PaymentCommand::Dispute(args) => undo::dispute(global, args).await,
+        PaymentCommand::Reinstate(args) => undo::run(global, args, undo::Undo::Reversal).await,
     }
 }
 
@@ -77,7 +98,7 @@ fn entry(position: Position) -> String {
 }
 
 /// Asks at the terminal before a step that cannot be undone. `flags` skip the question.
-fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
+pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
     let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
         Some("yes") => return Ok(()),
         Some(_) => "not confirmed: nothing was changed",
@@ -96,7 +117,7 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
         ("reversals", reversals.collect()),
         ("entry", json!(payment.recorded.map(entry))),
     ];
-    let refund = payment.refund.clone();
+    let (refund, details) = (payment.refund.clone(), status::details(&payment));
     let settled = refund.as_ref().and_then(|refund| refund.settled.clone());
     let mut record = describe(global.output, payment);
     record.extend([
@@ -106,11 +127,12 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     ]);
     record.extend(more);
     record.push(("settlement_entry", json!(settled.and_then(|settled| settled.position).map(entry))));
+    record.extend(details);
     output::print_record(global.output, record);
     Ok(())
 }
 
-pub(crate) const COLUMNS: [&str; 10] = [
+pub(crate) const COLUMNS: [&str; 14] = [
     "payment",
     "order_id",
     "amount_idr",
@@ -121,6 +143,10 @@ pub(crate) const COLUMNS: [&str; 10] = [
     "fee_idr",
     "reversed_idr",
     "lost_idr",
+    "method",
+    "refund_state",
+    "refund_payer",
+    "obstacle",
 ];
 
 /// Builds a payment's output record. `state` uses the values that `--state` accepts.
@@ -134,7 +160,7 @@ pub(crate) fn describe(format: Format, payment: Payment) -> Record {
         Some(_) => "refunded",
         None => "applied",
     };
-    vec![
+    let mut record = vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
         ("order_id", json!(payment.order_id)),
         ("amount_idr", json!(payment.amount_idr)),
@@ -145,7 +171,10 @@ pub(crate) fn describe(format: Format, payment: Payment) -> Record {
         ("fee_idr", json!(payment.fee_idr)),
         ("reversed_idr", json!(reversed_idr)),
         ("lost_idr", json!(payment.lost_idr)),
-    ]
+        ("method", status::non_empty(&payment.method)),
+    ];
+    record.extend(status::summary(refund));
+    record
 }
 
 /// Formats a refund reason: a sentence in a table, otherwise the label value that the metrics use.
@@ -163,6 +192,7 @@ pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
         RefundReason::NoStock => "the order was paid too late, and no stamps were left",
         RefundReason::Void => "the buyer voided the order",
         RefundReason::SellerFault => "the seller voided the order for its own fault",
+        RefundReason::ReversalUndone => "a reversal voided its stamps, and the money came back",
     })
 }
 

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::{PaymentArgs, confirm, fetch};
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::ledger::approve::{self, ApproveArgs};
 use crate::cli::ledger::describe_receipt;
 use crate::cli::output::{self, Record, rupiah};
 use crate::input::typed;
@@ -24,7 +25,7 @@ pub(crate) struct ReverseArgs {
     kind: Kind,
     /// The gateway's id of the refund or dispute. With Xendit's own id, its notification has no
     /// second effect
-    #[arg(long)]
+    #[arg(long, value_parser = typed::reference)]
     reference: String,
     /// Amount of this reversal, in whole rupiah; defaults to all that is left of the payment
     #[arg(long, value_name = "RUPIAH", value_parser = typed::rupiah)]
@@ -32,6 +33,8 @@ pub(crate) struct ReverseArgs {
     /// Skip the confirmation prompt, for scripts
     #[arg(long)]
     yes: bool,
+    #[command(flatten)]
+    approval: ApproveArgs,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
@@ -48,7 +51,7 @@ pub(super) fn kind_name(reversal: &Reversal) -> &'static str {
 
 pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failure> {
     let (gateway, payment_id) = args.payment.name();
-    if !args.yes {
+    if !args.yes && !args.approval.approve {
         let payment = fetch(global, args.payment.name()).await?;
         let earlier: i64 = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
         let [paid, earlier, now] =
@@ -69,6 +72,9 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
     };
     let (reference, amount) = (args.reference, args.amount_idr.map(Amount::AmountIdr));
     let message = ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
+    if args.approval.approve {
+        return approve::run(global, (&message.gateway, &message.payment_id), approve::reversal(&message)).await;
+    }
     let response = global.admins().send(&call, Client::reverse_payment, &message).await?;
     let mut record = describe(response.reversed.unwrap_or_default());
     record.extend(describe_receipt(response.receipt));

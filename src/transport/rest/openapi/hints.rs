@@ -6,11 +6,22 @@
 use prost_reflect::FieldDescriptor;
 use serde_json::{Value, json};
 
+use crate::domain::payment::method::PaymentMethod;
 use crate::limits;
 
 /// Fields that a body must have, in whichever request they occur.
-const REQUIRED: [&str; 9] =
-    ["order_id", "account_id", "series_code", "quantity", "gateway", "payment_id", "amount_idr", "document_sha256", "commands"];
+const REQUIRED: [&str; 10] = [
+    "order_id",
+    "account_id",
+    "series_code",
+    "quantity",
+    "gateway",
+    "payment_id",
+    "amount_idr",
+    "document_sha256",
+    "commands",
+    "email",
+];
 
 pub(super) fn is_required(field: &FieldDescriptor) -> bool {
     REQUIRED.contains(&field.name())
@@ -34,6 +45,8 @@ pub(super) fn of(field: &FieldDescriptor) -> Value {
         "amount_idr" => json!({ "minimum": 1, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] }),
         "fee_idr" => json!({ "minimum": 0, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX }),
         "document_sha256" => json!({ "pattern": or_empty("[0-9a-fA-F]{64}") }),
+        "method" => json!({ "pattern": or_empty(&PaymentMethod::ALL.map(PaymentMethod::name).join("|")) }),
+        "email" => json!({ "format": "email", "examples": ["buyer@example.com"] }),
         "commands" => json!({ "minItems": 1, "maxItems": limits::BATCH_COMMANDS_MAX }),
         "page_size" => json!({ "maximum": limits::PAGE_SIZE_MAX }),
         _ => json!({}),

@@ -1,0 +1,65 @@
+//! The output fields that say where a payment's refund is. A node of an earlier release leaves
+//! them empty.
+
+use serde_json::{Value, json};
+
+use crate::cli::output::{Record, rupiah, short_name};
+use crate::proto::v1::{FailedTransfer, Payment, Refund, RefundPayer, RefundState};
+
+pub(crate) fn non_empty(text: &str) -> Value {
+    json!(Some(text).filter(|text| !text.is_empty()))
+}
+
+pub(crate) fn state_name(refund: &Refund) -> Value {
+    match refund.state() {
+        RefundState::Unspecified => Value::Null,
+        state => short_name(state.as_str_name(), "REFUND_STATE_"),
+    }
+}
+
+pub(crate) fn payer_name(refund: &Refund) -> Value {
+    match refund.payer() {
+        RefundPayer::Unspecified => Value::Null,
+        payer => short_name(payer.as_str_name(), "REFUND_PAYER_"),
+    }
+}
+
+/// Whether the refund is unpaid, but a clerk must not take it up.
+pub(crate) fn is_not_for_a_clerk(refund: &Refund) -> bool {
+    let has_other_payer = !matches!(refund.payer(), RefundPayer::Unspecified | RefundPayer::Clerk);
+    refund.settled.is_none() && (has_other_payer || refund.state() == RefundState::InFlight)
+}
+
+/// The fields that a list of payments has.
+pub(crate) fn summary(refund: Option<&Refund>) -> Record {
+    vec![
+        ("refund_state", json!(refund.map(state_name))),
+        ("refund_payer", json!(refund.map(payer_name))),
+        ("obstacle", json!(refund.map(|refund| non_empty(&refund.obstacle)))),
+    ]
+}
+
+/// The further fields of one payment.
+pub(crate) fn details(payment: &Payment) -> Record {
+    let refund = payment.refund.as_ref();
+    let (attempt, claim) = (refund.and_then(|it| it.attempt.as_ref()), refund.and_then(|it| it.claim.as_ref()));
+    let failed = |transfer: &FailedTransfer| match transfer.amount_idr {
+        0 => transfer.reference.clone(),
+        idr => format!("{} of {}", transfer.reference, rupiah(idr)),
+    };
+    let deadline = refund.filter(|it| it.settled.is_none() && it.refundable_until_ms > 0).map(|it| it.refundable_until_ms);
+    vec![
+        ("explanation", json!(refund.map(|refund| non_empty(&refund.explanation)))),
+        ("window_closes_at_ms", json!(deadline)),
+        ("attempt", json!(attempt.map(|attempt| attempt.number))),
+        ("attempt_state", json!(attempt.map(|attempt| &attempt.state))),
+        ("attempt_key", json!(attempt.map(|attempt| &attempt.key))),
+        ("attempt_reference", json!(attempt.map(|attempt| non_empty(&attempt.reference)))),
+        ("attempt_sent_at_ms", json!(attempt.map(|attempt| attempt.sent_at_ms))),
+        ("batch", json!(claim.map(|claim| &claim.batch))),
+        ("claimed_by", json!(claim.map(|claim| non_empty(&claim.clerk)))),
+        ("claimed_idr", json!(claim.map(|claim| claim.amount_idr))),
+        ("open_disputes", json!(payment.open_disputes)),
+        ("failed_transfers", payment.failed_transfers.iter().map(failed).collect()),
+    ]
+}

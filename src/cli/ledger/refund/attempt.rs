@@ -1,0 +1,84 @@
+//! `refund retry|abandon`: hands a refund back to the leader, or takes an attempt away from it.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::approve::{self, ApproveArgs, Entry};
+use crate::cli::ledger::describe_receipt;
+use crate::cli::ledger::payment::{self, PaymentArgs, confirm, status};
+use crate::cli::output::{self, note, rupiah};
+use crate::domain::payment::payout::AttemptState;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
+use crate::proto::admin::{AbandonAttemptRequest, RetryRefundRequest};
+use crate::proto::v1::{RefundAttempt, RefundPayer};
+
+#[derive(Debug, Args)]
+pub(crate) struct AbandonArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// Number of the attempt, as `payment get` shows it; defaults to the open one
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
+    attempt: Option<u32>,
+    /// Skip the confirmation prompt, for scripts; needs --attempt
+    #[arg(long, requires = "attempt")]
+    yes: bool,
+    #[command(flatten)]
+    approval: ApproveArgs,
+}
+
+pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
+    let (gateway, payment_id) = args.name();
+    let name = format!("{gateway}/{payment_id}");
+    let call = Call::write("retrying the refund", format!("stampede payment get {name}"), "repeat the command");
+    let retried = global.admins().send(&call, Client::retry_refund, &RetryRefundRequest { gateway, payment_id }).await?;
+    let refund = payment::fetch(global, args.name()).await?.refund;
+    if let Some(refund) = refund.as_ref().filter(|it| it.settled.is_none() && it.payer() != RefundPayer::Automatic) {
+        note!(
+            "the leader does not pay it now: {}",
+            if refund.explanation.is_empty() { "the dry run is on" } else { &refund.explanation }
+        );
+    }
+    let record = [vec![("payment", json!(name))], status::summary(refund.as_ref()), describe_receipt(retried.receipt)];
+    output::print_record(global.output, record.concat());
+    Ok(())
+}
+
+async fn open_attempt(global: &Global, args: &AbandonArgs) -> Result<RefundAttempt, Failure> {
+    let latest = payment::fetch(global, args.payment.name()).await?.refund.and_then(|refund| refund.attempt);
+    let is_meant =
+        |it: &RefundAttempt| it.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == it.number);
+    let message = "the refund has no such open attempt: nothing was changed";
+    latest.filter(is_meant).ok_or_else(|| Failure::new(Code::NotFound, message, "see `stampede payment get`"))
+}
+
+pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Failure> {
+    let number = match args.attempt.filter(|_| args.yes) {
+        Some(number) => number,
+        None => {
+            let RefundAttempt { number, key, amount_idr, .. } = open_attempt(global, &args).await?;
+            let question = format!(
+                "The gateway has not paid the {} of attempt {number}, with the key {key}, and never will. If it does, the \
+                 refund may be paid twice.",
+                rupiah(amount_idr)
+            );
+            if !args.approval.approve {
+                confirm(&question, &format!("--attempt {number} --yes"))?;
+            }
+            number
+        }
+    };
+    let (gateway, payment_id) = args.payment.name();
+    if args.approval.approve {
+        return approve::run(global, (&gateway, &payment_id), Entry::AbandonedAttempt(number)).await;
+    }
+    let (name, again) = (format!("{gateway}/{payment_id}"), format!("repeat the command with --attempt {number} --yes"));
+    let call = Call::write("abandoning the attempt", format!("stampede payment get {name}"), again);
+    let abandoned =
+        global.admins().send(&call, Client::abandon_attempt, &AbandonAttemptRequest { gateway, payment_id, number }).await?;
+    let record = vec![("payment", json!(name)), ("attempt", json!(number))];
+    output::print_record(global.output, [record, describe_receipt(abandoned.receipt)].concat());
+    Ok(())
+}

@@ -1,0 +1,169 @@
+//! `refund claim|unclaim`: reserves refunds for one clerk's batch of transfers, and releases them.
+//!
+//! The output of `claim` is an instruction to pay. So it has only refunds that the ledger shows as
+//! this batch's, and nothing is printed unless every claim has a known outcome.
+
+use clap::Args;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use uuid::Uuid;
+
+use super::list::{self, FilterArgs, each_refund};
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::payment::{self, PaymentArgs, confirm};
+use crate::cli::ledger::{has_reason, recovery};
+use crate::cli::output::{self, counted, note, rupiah};
+use crate::domain::SettlementReference;
+use crate::limits::ROWS_IN_FLIGHT;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
+use crate::proto::admin::{ClaimRefundRequest, ListRefundsRequest};
+use crate::proto::v1::{Refund, RefundPayer, RefundState};
+
+#[derive(Debug, Args)]
+#[command(mut_arg("payment", |it| it.required(false).conflicts_with_all(["gateway", "account", "from", "until", "limit"])))]
+pub(crate) struct ClaimArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// Name of this round of payouts; generated if omitted. With the name of an earlier one, its
+    /// unsettled refunds are printed again
+    #[arg(long, value_parser = parse_batch)]
+    batch: Option<String>,
+    #[command(flatten)]
+    filter: FilterArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(mut_arg("payment", |payment| payment.required(false).required_unless_present("batch")))]
+pub(crate) struct UnclaimArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// End the claims of this batch, as `refund list --state in-flight` shows it
+    #[arg(long, value_parser = parse_batch)]
+    batch: Option<String>,
+    /// Skip the confirmation prompt, for scripts
+    #[arg(long)]
+    yes: bool,
+}
+
+const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch"];
+/// The refusals of a refund that another payer or a dispute has taken since it was listed.
+const TAKEN: [&str; 5] = ["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
+
+fn parse_batch(text: &str) -> Result<String, String> {
+    SettlementReference::new(text).map(|batch| batch.to_string()).map_err(|limit| limit.to_string())
+}
+
+fn batch_of(refund: &Refund) -> Option<&str> {
+    refund.claim.as_ref().map(|claim| claim.batch.as_str())
+}
+
+fn request(refund: &Refund, batch: &str) -> ClaimRefundRequest {
+    let name = refund.payment.clone().unwrap_or_default();
+    ClaimRefundRequest { gateway: name.gateway, payment_id: name.payment_id, batch: batch.to_owned() }
+}
+
+fn total<'a>(refunds: impl IntoIterator<Item = &'a Refund>) -> String {
+    rupiah(refunds.into_iter().fold(0, |sum, refund| sum.saturating_add(refund.amount_idr)))
+}
+
+fn print(global: &Global, refunds: &[Refund]) {
+    let records = refunds.iter().map(|refund| list::describe(global.output, refund, &COLUMNS)).collect();
+    output::print_records(global.output, &COLUMNS, records);
+}
+
+/// Returns the refund to pay, and whether the batch had claimed it before.
+async fn send_claim(global: &Global, message: &ClaimRefundRequest) -> Result<(Refund, bool), Failure> {
+    let again = format!("repeat the command with --batch {}", message.batch);
+    let call = Call::write("claiming the refund", "stampede refund list --state in-flight", again);
+    let claimed = global.admins().send(&call, Client::claim_refund, message).await?;
+    let is_ours = |refund: &Refund| {
+        let claim = refund.claim.as_ref().filter(|_| refund.payer() == RefundPayer::Clerk);
+        claim.is_some_and(|claim| claim.batch == message.batch && claim.amount_idr == refund.amount_idr)
+    };
+    let lost = || {
+        let message = "claiming the refund: it has changed meanwhile (REFUND_CLAIMED)";
+        Failure::new(Code::RefusedForSafety, message, "do not pay it: see `stampede payment get`")
+    };
+    Ok((claimed.refund.filter(is_ours).ok_or_else(lost)?, claimed.receipt.is_some_and(|receipt| receipt.replayed)))
+}
+
+async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<Vec<(Refund, bool)>, Failure> {
+    let (filter, mut wanted) = (args.resolve(global).await?, Vec::new());
+    let of_clerks = ListRefundsRequest { payers: vec![RefundPayer::Clerk.into()], ..ListRefundsRequest::default() };
+    let take = |refund: Refund| {
+        if filter.matches(&refund) && batch_of(&refund).is_none_or(|claimed| claimed == batch) {
+            wanted.push((refund.claim.is_none(), request(&refund, batch)));
+        }
+    };
+    each_refund(global, of_clerks, take).await?;
+    // The batch's own come first, so that a repeat with a limit claims no others.
+    wanted.sort_by_key(|(is_new, _)| *is_new);
+    wanted.truncate(args.limit.map_or(usize::MAX, |limit| limit as usize));
+    if wanted.is_empty() {
+        recovery::warn_if_refunds_are_held(global).await;
+    }
+    let attempt = async |(_, message): &(bool, ClaimRefundRequest)| match send_claim(global, message).await {
+        Err(failure) if TAKEN.iter().any(|reason| has_reason(&failure, reason)) => {
+            note!("left out {}/{}: {}", message.gateway, message.payment_id, failure.message);
+            Ok(None)
+        }
+        Err(failure) => {
+            let next = format!("pay nothing yet: some may be claimed, which --batch {batch} prints again; {}", failure.next);
+            Err(Failure { next, ..failure })
+        }
+        Ok(claimed) => Ok(Some(claimed)),
+    };
+    let claimed: Vec<_> = stream::iter(&wanted).map(attempt).buffered(ROWS_IN_FLIGHT).try_collect().await?;
+    Ok(claimed.into_iter().flatten().collect())
+}
+
+pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failure> {
+    let batch = args.batch.clone().unwrap_or_else(|| format!("batch-{}", Uuid::now_v7().simple()));
+    note!("claiming for batch {batch}");
+    let claimed = match args.payment.optional_name() {
+        Some((gateway, payment_id)) => vec![send_claim(global, &ClaimRefundRequest { gateway, payment_id, batch }).await?],
+        None => claim_many(global, &args.filter, &batch).await?,
+    };
+    let (refunds, repeats): (Vec<_>, Vec<_>) = claimed.into_iter().unzip();
+    print(global, &refunds);
+    note!("refunds claimed: {}, total {}; pay them, and then run `stampede refund settle`", refunds.len(), total(&refunds));
+    let repeats = repeats.into_iter().filter(|is_repeat| *is_repeat).count();
+    // In a new batch, only this command's own retries can be repeats.
+    if repeats > 0 && args.batch.is_some() {
+        note!("warning: this batch had already claimed {}: check at the bank that none was paid", counted(repeats, "refund"));
+    }
+    Ok(())
+}
+
+async fn claims_to_end(global: &Global, args: &UnclaimArgs) -> Result<Vec<Refund>, Failure> {
+    let mut found = Vec::new();
+    if let Some(name) = args.payment.optional_name() {
+        found.extend(payment::fetch(global, name).await?.refund);
+    } else {
+        let in_flight = ListRefundsRequest { states: vec![RefundState::InFlight.into()], ..ListRefundsRequest::default() };
+        each_refund(global, in_flight, |refund| found.push(refund)).await?;
+    }
+    found.retain(|refund| batch_of(refund).is_some_and(|batch| args.batch.as_ref().is_none_or(|asked| asked == batch)));
+    Ok(found)
+}
+
+pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Failure> {
+    let (claimed, check) = (claims_to_end(global, &args).await?, "stampede refund list --state in-flight");
+    if claimed.is_empty() {
+        return Err(Failure::new(Code::NotFound, "there is no such claim: nothing was changed", format!("see `{check}`")));
+    }
+    if !args.yes {
+        let (count, sum) = (counted(claimed.len(), "refund"), total(&claimed));
+        confirm(&format!("Others may then pay {count} of {sum}. One whose transfer was already made is paid twice."), "--yes")?;
+    }
+    let call = Call::write("ending the claim", check, "repeat the command");
+    let end = async |refund: &Refund| {
+        let message = request(refund, batch_of(refund).unwrap_or_default());
+        global.admins().send(&call, Client::unclaim_refund, &message).await.map(drop)
+    };
+    stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT).try_collect::<()>().await?;
+    print(global, &claimed);
+    note!("claims ended: {}, total {}", claimed.len(), total(&claimed));
+    Ok(())
+}

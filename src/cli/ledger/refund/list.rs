@@ -1,0 +1,222 @@
+//! `refund list`: the refunds to pay by hand, or all that are unpaid.
+
+use std::collections::HashSet;
+
+use clap::{Args, ValueEnum};
+use futures_util::future::OptionFuture;
+use serde_json::json;
+
+use crate::cli::Global;
+use crate::cli::connection::Call;
+use crate::cli::ledger::list::each_payment;
+use crate::cli::ledger::payment::reason;
+use crate::cli::ledger::payment::status::{non_empty, payer_name, state_name};
+use crate::cli::ledger::recovery::WHY_HELD;
+use crate::cli::output::pages::{self, Page, page_size};
+use crate::cli::output::{Format, Record, counted, note, rupiah};
+use crate::cli::values::PeriodArgs;
+use crate::input::typed;
+use crate::operations::exit::Failure;
+use crate::proto::admin::admin_service_client::AdminServiceClient;
+use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
+use crate::proto::admin::refund_service_client::RefundServiceClient;
+use crate::proto::admin::{
+    ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse, ListRefundsRequest,
+    PaymentState,
+};
+use crate::proto::v1::{PaymentName, Refund, RefundState};
+
+#[derive(Debug, Args)]
+pub(super) struct FilterArgs {
+    /// Only refunds of payments through this gateway
+    #[arg(long, value_parser = typed::gateway)]
+    gateway: Option<String>,
+    /// Only refunds for orders of this account
+    #[arg(long)]
+    account: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
+    /// Maximum number of refunds; unlimited by default
+    #[arg(long, value_name = "COUNT", value_parser = typed::count::<u32>)]
+    pub(super) limit: Option<u32>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    filter: FilterArgs,
+    /// List the refunds that are held after a restore instead. Do not pay these out
+    #[arg(long, conflicts_with_all = ["all", "state"])]
+    held: bool,
+    /// List every unpaid refund, whoever pays it. Do not pay from this list
+    #[arg(long)]
+    all: bool,
+    /// Like --all, but only refunds in this state; may be repeated
+    #[arg(long, ignore_case = true)]
+    state: Vec<StateArg>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum StateArg {
+    /// Nobody has begun to pay it
+    Due,
+    /// The portal has to ask for a payout link
+    #[value(alias = "needs_destination")]
+    NeedsDestination,
+    /// A gateway or a clerk is paying it
+    #[value(alias = "in_flight")]
+    InFlight,
+    /// Its payout came back, so it is due again
+    Bounced,
+}
+
+const STATES: [(StateArg, RefundState); 4] = [
+    (StateArg::Due, RefundState::Due),
+    (StateArg::NeedsDestination, RefundState::NeedsDestination),
+    (StateArg::InFlight, RefundState::InFlight),
+    (StateArg::Bounced, RefundState::Bounced),
+];
+
+/// The last two are only in a list that has every payer.
+const COLUMNS: [&str; 10] =
+    ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "state", "obstacle", "payer", "batch"];
+
+/// The conditions that the nodes do not check.
+pub(super) struct Filter {
+    gateway: Option<String>,
+    of_account: Option<HashSet<PaymentName>>,
+    period: [i64; 2],
+}
+
+impl FilterArgs {
+    pub(super) async fn resolve(&self, global: &Global) -> Result<Filter, Failure> {
+        let period = self.period.bounds()?;
+        let of_account = OptionFuture::from(self.account.clone().map(|account| due_to_account(global, account))).await;
+        Ok(Filter {
+            gateway: self.gateway.clone().filter(|name| !name.is_empty()),
+            of_account: of_account.transpose()?,
+            period,
+        })
+    }
+}
+
+impl Filter {
+    pub(super) fn matches(&self, refund: &Refund) -> bool {
+        let (name, [from, until]) = (refund.payment.clone().unwrap_or_default(), self.period);
+        self.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
+            && self.of_account.as_ref().is_none_or(|names| names.contains(&name))
+            && refund.due_at_ms >= from
+            && (until == 0 || refund.due_at_ms < until)
+    }
+
+    fn matches_all(&self) -> bool {
+        self.gateway.is_none() && self.of_account.is_none() && self.period == [0, 0]
+    }
+}
+
+/// Returns the payments of an account that have a refund due.
+async fn due_to_account(global: &Global, account_id: String) -> Result<HashSet<PaymentName>, Failure> {
+    let (states, mut names) = (vec![PaymentState::RefundDue.into()], HashSet::new());
+    let filter = ListPaymentsRequest { account_id, states, ..ListPaymentsRequest::default() };
+    each_payment(global, filter, |payment| names.extend(payment.name)).await?;
+    Ok(names)
+}
+
+/// Passes on every unpaid refund that matches, oldest first.
+pub(crate) async fn each_refund(
+    global: &Global,
+    filter: ListRefundsRequest,
+    mut take: impl FnMut(Refund),
+) -> Result<(), Failure> {
+    let (call, mut request) = (Call::read("listing the refunds"), ListRefundsRequest { page_size: page_size(None), ..filter });
+    loop {
+        let page = global.admins().send(&call, RefundServiceClient::list_refunds, &request).await?;
+        page.refunds.into_iter().for_each(&mut take);
+        if page.next_page_token.is_empty() {
+            return Ok(());
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+impl ListArgs {
+    const fn has_every_payer(&self) -> bool {
+        self.all || !self.state.is_empty()
+    }
+
+    async fn fetch_page(&self, global: &Global, page_size: u32, page_token: String) -> Result<ListRefundsDueResponse, Failure> {
+        let (call, servers) = (Call::read("listing the refunds due"), global.admins());
+        let (refunds, next_page_token) = if self.held {
+            let message = ListHeldRefundsRequest { page_size, page_token };
+            let page = servers.send(&call, RecoveryServiceClient::list_held_refunds, &message).await?;
+            (page.refunds, page.next_page_token)
+        } else if self.has_every_payer() {
+            let states =
+                STATES.iter().filter(|(asked, _)| self.state.contains(asked)).map(|(_, state)| (*state).into()).collect();
+            let message = ListRefundsRequest { page_size, page_token, states, ..ListRefundsRequest::default() };
+            let page = servers.send(&call, RefundServiceClient::list_refunds, &message).await?;
+            (page.refunds, page.next_page_token)
+        } else {
+            let message = ListRefundsDueRequest { page_size, page_token };
+            return servers.send(&call, AdminServiceClient::list_refunds_due, &message).await;
+        };
+        Ok(ListRefundsDueResponse { refunds, next_page_token, ..Default::default() })
+    }
+}
+
+pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> {
+    let (filter, limit) = (args.filter.resolve(global).await?, args.filter.limit);
+    let columns = &COLUMNS[..COLUMNS.len() - if args.has_every_payer() { 0 } else { 2 }];
+    let (mut left, mut sum, mut withheld, mut skipped) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64, 0, 0);
+    let page = async |page_token| {
+        let mut page = args.fetch_page(global, page_size(limit.filter(|_| filter.matches_all())), page_token).await?;
+        page.refunds.retain(|refund| filter.matches(refund));
+        // Leave out the extra record that is fetched only to detect that there are more.
+        sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
+        (left, withheld, skipped) =
+            (left.saturating_sub(page.refunds.len()), page.refunds_held, skipped + page.refunds_skipped);
+        let records = page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
+        Ok(Page { records, next_page_token: page.next_page_token })
+    };
+    let Some(printed) = pages::print(global.output, columns, limit, page).await? else { return Ok(()) };
+    let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
+    let kind = match (args.held, args.has_every_payer()) {
+        (true, _) => "held",
+        (_, true) => "unpaid",
+        _ => "due",
+    };
+    note!("refunds {kind}: {}, total {}{more}", printed.records, rupiah(sum));
+    if withheld > 0 {
+        note!("warning: this leaves out {}, which --held lists. Refunds are held, {WHY_HELD}", counted(withheld, "refund"));
+    } else if args.held && printed.records > 0 {
+        note!("warning: do not pay these out. They are held, {WHY_HELD}");
+    } else if args.has_every_payer() && printed.records > 0 {
+        note!("warning: do not pay from this list. Pay only what `stampede refund claim` prints");
+    } else if skipped > 0 {
+        let (bound, scope) =
+            (if printed.has_more { "at least " } else { "" }, if filter.matches_all() { "" } else { " before the filter" });
+        note!(
+            "left out{scope}: {bound}{}, claimed, disputed or paid automatically; --all lists them",
+            counted(skipped, "refund")
+        );
+    }
+    Ok(())
+}
+
+/// Builds the record with these of the [`COLUMNS`].
+pub(super) fn describe(format: Format, refund: &Refund, columns: &[&str]) -> Record {
+    let payment = refund.payment.clone().unwrap_or_default();
+    let values = [
+        json!(format!("{}/{}", payment.gateway, payment.payment_id)),
+        json!(refund.order_id),
+        json!(refund.amount_idr),
+        json!(refund.due_at_ms),
+        reason(format, refund.reason()),
+        non_empty(&refund.method),
+        state_name(refund),
+        non_empty(&refund.obstacle),
+        payer_name(refund),
+        json!(refund.claim.as_ref().map(|claim| &claim.batch)),
+    ];
+    COLUMNS.into_iter().zip(values).filter(|(name, _)| columns.contains(name)).collect()
+}

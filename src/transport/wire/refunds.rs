@@ -1,0 +1,236 @@
+//! Wire forms of refunds with their status, of failed transfers, and of the commands of a payout.
+
+use super::{idr, ms, payment_name, payments, position, refund_reason};
+use crate::clock;
+use crate::domain::payment::approval::{Approval, ManualEntry};
+use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
+use crate::domain::payment::key::{link_key, refund_key};
+use crate::domain::payment::obstacle::Obstacle;
+use crate::domain::payment::payout::{Attempt, Channel, Claim, PaidPart};
+use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
+use crate::domain::payment::refund_policy::RefundPolicy;
+use crate::domain::payment::status::{Payer, RefundContext, RefundState};
+use crate::domain::refund::Settlement;
+use crate::domain::{LedgerTime, LedgerView, Payment, PaymentName, Refund, ReversedAmount, Totals};
+use crate::proto::admin::manual_entry::{self, Entry};
+use crate::proto::admin::refund_command::{self as logged, Command as Logged};
+use crate::proto::{admin, v1};
+
+/// Converts what the refund's own record holds. That leaves out its state, payer, obstacle and
+/// method, which depend on other records.
+#[must_use]
+pub fn refund(refund: &Refund) -> v1::Refund {
+    let claim = |claim: &Claim| v1::RefundClaim {
+        batch: claim.batch.to_string(),
+        clerk: claim.clerk.map(|clerk| clerk.name().to_owned()).unwrap_or_default(),
+        claimed_at_ms: ms(claim.at.0),
+        amount_idr: idr(claim.amount),
+    };
+    let part = |part: &PaidPart| v1::PaidPart { settlement: Some(settlement(&part.settlement)), amount_idr: idr(part.amount) };
+    v1::Refund {
+        payment: Some(payment_name(&refund.payment)),
+        order_id: refund.order.to_string(),
+        amount_idr: idr(refund.amount),
+        reason: refund_reason(refund.reason).into(),
+        due: Some(position(refund.due)),
+        due_at_ms: ms(refund.due_at.0),
+        settled: refund.settled.as_ref().map(settlement),
+        returned_idr: idr(refund.returned),
+        attempt: refund.payout.attempt.as_ref().map(|it| attempt(&refund.payment, it)),
+        claim: refund.payout.claim.as_ref().map(claim),
+        parts: refund.payout.parts.iter().map(part).collect(),
+        ..v1::Refund::default()
+    }
+}
+
+/// The context of a read. The ledger's time stands still between writes, but the day of the cap
+/// ends all the same.
+pub(crate) fn refund_context(totals: &Totals) -> RefundContext {
+    totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
+}
+
+pub(crate) fn refund_with_status(of: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
+    let status = context.status(of, payment);
+    let deadline = payment.method.and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
+    v1::Refund {
+        state: refund_state(status.state).into(),
+        payer: refund_payer(status.payer).into(),
+        obstacle: status.obstacle.map_or("", Obstacle::name).to_owned(),
+        explanation: status.obstacle.map_or("", Obstacle::explanation).to_owned(),
+        method: payments::method(payment.method),
+        refundable_until_ms: deadline.map_or(0, |deadline| ms(deadline.0)),
+        ..refund(of)
+    }
+}
+
+/// Converts a refund of `view`, with its status.
+pub(crate) fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refund, V::Error> {
+    let context = refund_context(&view.totals()?);
+    Ok(view.payment(&of.payment)?.map_or_else(|| refund(of), |payment| refund_with_status(of, &payment, &context)))
+}
+
+/// Converts a payment with its refund, if it has one.
+pub(crate) fn payment_with_refund((payment, refund): &(Payment, Option<Refund>), context: &RefundContext) -> v1::Payment {
+    super::payment(payment, refund.as_ref().map(|refund| refund_with_status(refund, payment, context)))
+}
+
+pub(crate) const fn refund_state(state: RefundState) -> v1::RefundState {
+    match state {
+        RefundState::Due => v1::RefundState::Due,
+        RefundState::NeedsDestination => v1::RefundState::NeedsDestination,
+        RefundState::InFlight => v1::RefundState::InFlight,
+        RefundState::Paid => v1::RefundState::Paid,
+        RefundState::Bounced => v1::RefundState::Bounced,
+    }
+}
+
+pub(crate) const fn refund_payer(payer: Payer) -> v1::RefundPayer {
+    match payer {
+        Payer::Nobody => v1::RefundPayer::Nobody,
+        Payer::Leader => v1::RefundPayer::Automatic,
+        Payer::Portal => v1::RefundPayer::Portal,
+        Payer::Clerk => v1::RefundPayer::Clerk,
+    }
+}
+
+fn settlement(settled: &Settlement) -> v1::Settlement {
+    v1::Settlement {
+        reference: settled.reference.to_string(),
+        position: Some(position(settled.place)),
+        settled_at_ms: ms(settled.at.0),
+    }
+}
+
+fn attempt(payment: &PaymentName, attempt: &Attempt) -> v1::RefundAttempt {
+    v1::RefundAttempt {
+        number: attempt.number,
+        link: attempt.channel.link(),
+        amount_idr: idr(attempt.amount),
+        state: attempt.state.name().to_owned(),
+        key: match attempt.channel {
+            Channel::Refund => refund_key(payment, attempt.number).to_string(),
+            Channel::Link(link) => link_key(payment, link),
+        },
+        reference: attempt.reference.as_ref().map(ToString::to_string).unwrap_or_default(),
+        started_at_ms: ms(attempt.started_at.0),
+        sends: attempt.sends,
+        sent_at_ms: ms(attempt.sent_at.0),
+    }
+}
+
+pub(super) fn failed_transfer(failure: &FailedTransfer) -> v1::FailedTransfer {
+    v1::FailedTransfer {
+        reference: failure.reference.to_string(),
+        reversal: failure.reversal.as_ref().map(payments::reversal),
+        amount_idr: idr(failure.amount),
+        made_due_idr: idr(failure.made_due),
+        newly_owed_idr: idr(failure.newly_owed),
+        position: Some(position(failure.place)),
+        failed_at_ms: ms(failure.at.0),
+    }
+}
+
+pub(crate) fn transfer_failed(failed: &FailedTransferOf) -> admin::TransferFailed {
+    admin::TransferFailed {
+        payment: Some(payment_name(&failed.payment)),
+        order_id: failed.order.to_string(),
+        transfer: Some(failed_transfer(&failed.failure)),
+    }
+}
+
+pub(crate) fn refund_policy(policy: &RefundPolicy) -> admin::RefundPolicy {
+    admin::RefundPolicy {
+        version: policy.version,
+        midtrans: policy.midtrans,
+        xendit: policy.xendit,
+        payout_links: policy.payout_links,
+        dry_run: policy.is_dry_run,
+        daily_cap_idr: idr(policy.daily_cap),
+        second_clerk_above_idr: policy.second_clerk_above.map(idr),
+    }
+}
+
+pub(crate) fn approval(approval: &Approval) -> admin::Approval {
+    admin::Approval {
+        payment: Some(payment_name(&approval.payment)),
+        entry: Some(manual_entry(&approval.entry)),
+        clerk: approval.by.name().to_owned(),
+        position: Some(position(approval.place)),
+        approved_at_ms: ms(approval.at.0),
+    }
+}
+
+fn manual_entry(entry: &ManualEntry) -> admin::ManualEntry {
+    use manual_entry::reversal::Amount;
+    let entry = match entry {
+        ManualEntry::Payment { order, amount } => {
+            Entry::Payment(manual_entry::Payment { order_id: order.to_string(), amount_idr: idr(*amount) })
+        }
+        ManualEntry::Settlement { amount, reference } => {
+            Entry::Settlement(manual_entry::Settlement { amount_idr: idr(*amount), reference: reference.to_string() })
+        }
+        ManualEntry::Correction { entry } => Entry::Correction(position(*entry)),
+        ManualEntry::Reversal { reference, kind, amount } => Entry::Reversal(manual_entry::Reversal {
+            reference: reference.to_string(),
+            kind: payments::reversal_kind(*kind).into(),
+            amount: stated(*amount, Amount::AmountIdr, Amount::TotalIdr),
+        }),
+        ManualEntry::FailedTransfer { reference } => Entry::FailedTransfer(reference.to_string()),
+        ManualEntry::AbandonedAttempt { number } => Entry::AbandonedAttempt(*number),
+    };
+    admin::ManualEntry { entry: Some(entry) }
+}
+
+/// Converts the amount of a reversal to the `oneof` that has these two variants.
+pub(super) fn stated<T>(amount: ReversedAmount, part: fn(i64) -> T, total: fn(i64) -> T) -> Option<T> {
+    match amount {
+        ReversedAmount::Part(amount) => Some(part(idr(amount))),
+        ReversedAmount::Total(amount) => Some(total(idr(amount))),
+        ReversedAmount::Whole => None,
+    }
+}
+
+pub(super) fn logged(command: &RefundCommand) -> admin::RefundCommand {
+    let (payment, command) = match command {
+        RefundCommand::SetPolicy(policy) => (None, Logged::SetPolicy(refund_policy(policy))),
+        RefundCommand::Of(payment, step) => (Some(payment_name(payment)), logged_step(step)),
+    };
+    admin::RefundCommand { payment, command: Some(command) }
+}
+
+fn logged_step(step: &RefundStep) -> Logged {
+    use logged::record_payout::Amount;
+    match step {
+        RefundStep::Approve(entry) => Logged::Approve(manual_entry(entry)),
+        RefundStep::Claim { batch } => Logged::Claim(batch.to_string()),
+        RefundStep::Unclaim { batch } => Logged::Unclaim(batch.to_string()),
+        RefundStep::Retry => Logged::Retry(logged::Retry {}),
+        RefundStep::Abandon { number } => Logged::Abandon(*number),
+        RefundStep::OpenDispute { reference } => Logged::OpenDispute(reference.to_string()),
+        RefundStep::FailTransfer { reference } => Logged::FailTransfer(reference.to_string()),
+        RefundStep::Defer { attempts, obstacle } => {
+            Logged::Defer(logged::Defer { attempts: *attempts, obstacle: obstacle.name().to_owned() })
+        }
+        RefundStep::Start { number, channel, amount } => {
+            Logged::Start(logged::Start { number: *number, link: channel.link(), amount_idr: idr(*amount) })
+        }
+        RefundStep::Resend { number, sends } => Logged::Resend(logged::Resend { number: *number, sends: *sends }),
+        RefundStep::Accept { number, channel, amount, reference } => Logged::Accept(logged::Accept {
+            number: *number,
+            link: channel.link(),
+            amount_idr: idr(*amount),
+            reference: reference.to_string(),
+        }),
+        RefundStep::Fail { number, sends, obstacle, reference } => Logged::Fail(logged::Fail {
+            number: *number,
+            sends: *sends,
+            obstacle: obstacle.name().to_owned(),
+            reference: reference.as_ref().map(ToString::to_string).unwrap_or_default(),
+        }),
+        RefundStep::RecordPayout { number, paid, reference } => {
+            let (link, amount) = paid.link_and_amount();
+            let amount = stated(amount, Amount::AmountIdr, Amount::TotalIdr);
+            Logged::RecordPayout(logged::RecordPayout { number: *number, link, reference: reference.to_string(), amount })
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Validation of the requests of `RefundService`, by the rules of [`super::validate`].
+
+use super::filters::RefundFilter;
+use super::validate::{BadField, Field as _, distinct_values, order_id, payment_name, reversal_kind};
+use crate::domain::payment::approval::ManualEntry;
+use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
+use crate::domain::payment::refund_policy::RefundPolicy;
+use crate::domain::{Command, Place, ReversedAmount, Rupiah, SettlementReference};
+use crate::proto::admin::manual_entry::Entry;
+use crate::proto::admin::manual_entry::reversal::Amount;
+use crate::proto::{admin, v1};
+
+pub(crate) fn set_policy(request: &admin::SetRefundPolicyRequest) -> Result<Command, BadField> {
+    let asked = request.policy.as_ref().ok_or(BadField::new("policy", "is missing"))?;
+    Ok(RefundCommand::SetPolicy(policy(asked)?).into())
+}
+
+fn policy(policy: &admin::RefundPolicy) -> Result<RefundPolicy, BadField> {
+    let sum = |idr: i64, field| idr.try_into().map(Rupiah::from_idr).map_err(|_| BadField::new(field, "must not be negative"));
+    let daily_cap = sum(policy.daily_cap_idr, "policy.daily_cap_idr")?;
+    if daily_cap == Rupiah::ZERO && (policy.midtrans || policy.xendit) {
+        return Err(BadField::new("policy.daily_cap_idr", "must be at least 1 if a gateway is on"));
+    }
+    Ok(RefundPolicy {
+        version: policy.version,
+        midtrans: policy.midtrans,
+        xendit: policy.xendit,
+        payout_links: policy.payout_links,
+        is_dry_run: policy.dry_run,
+        daily_cap,
+        second_clerk_above: policy.second_clerk_above_idr.map(|idr| sum(idr, "policy.second_clerk_above_idr")).transpose()?,
+    })
+}
+
+/// Returns the filter, and the policy to assume instead of the one in force.
+pub(crate) fn list(request: &admin::ListRefundsRequest) -> Result<(RefundFilter, Option<RefundPolicy>), BadField> {
+    const STATES: &str = "must be RefundState values other than UNSPECIFIED and PAID";
+    let states = distinct_values("states", &request.states, STATES)?;
+    if states.contains(&v1::RefundState::Paid) {
+        return Err(BadField::new("states", STATES));
+    }
+    let payers = distinct_values("payers", &request.payers, "must be RefundPayer values other than UNSPECIFIED")?;
+    Ok((RefundFilter { states, payers }, request.policy.as_ref().map(policy).transpose()?))
+}
+
+fn reference(text: &str, field: &'static str) -> Result<SettlementReference, BadField> {
+    SettlementReference::new(text).field(field)
+}
+
+fn attempt_number(number: u32, field: &'static str) -> Result<u32, BadField> {
+    if number == 0 { Err(BadField::new(field, "must be at least 1")) } else { Ok(number) }
+}
+
+pub(crate) fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(RefundStep::Claim { batch: reference(&request.batch, "batch")? }.of(payment))
+}
+
+pub(crate) fn unclaim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(RefundStep::Unclaim { batch: reference(&request.batch, "batch")? }.of(payment))
+}
+
+pub(crate) fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
+    Ok(RefundStep::Retry.of(payment_name(&request.gateway, &request.payment_id)?))
+}
+
+pub(crate) fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }.of(payment))
+}
+
+pub(crate) fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(RefundStep::OpenDispute { reference: reference(&request.reference, "reference")? }.of(payment))
+}
+
+pub(crate) fn fail_transfer(request: &admin::TransferRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(RefundStep::FailTransfer { reference: reference(&request.reference, "reference")? }.of(payment))
+}
+
+pub(crate) fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    let entry = request.entry.as_ref().and_then(|entry| entry.entry.as_ref()).ok_or(BadField::new("entry", "is missing"))?;
+    let entry = match entry {
+        Entry::Payment(paid) => ManualEntry::Payment {
+            order: order_id(&paid.order_id).map_err(|bad| bad.renamed("entry.payment.order_id"))?,
+            amount: Rupiah::payment(paid.amount_idr).field("entry.payment.amount_idr")?,
+        },
+        Entry::Settlement(settled) => ManualEntry::Settlement {
+            amount: Rupiah::payment(settled.amount_idr).field("entry.settlement.amount_idr")?,
+            reference: reference(&settled.reference, "entry.settlement.reference")?,
+        },
+        Entry::Correction(at) => ManualEntry::Correction { entry: Place { log_index: at.log_index, offset: at.offset } },
+        Entry::Reversal(reversal) => ManualEntry::Reversal {
+            reference: reference(&reversal.reference, "entry.reversal.reference")?,
+            kind: reversal_kind(reversal.kind()).map_err(|bad| bad.renamed("entry.reversal.kind"))?,
+            amount: match reversal.amount {
+                Some(Amount::AmountIdr(idr)) => ReversedAmount::Part(Rupiah::payment(idr).field("entry.reversal.amount_idr")?),
+                Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(Rupiah::payment(idr).field("entry.reversal.total_idr")?),
+                None => ReversedAmount::Whole,
+            },
+        },
+        Entry::FailedTransfer(text) => ManualEntry::FailedTransfer { reference: reference(text, "entry.failed_transfer")? },
+        Entry::AbandonedAttempt(number) => {
+            ManualEntry::AbandonedAttempt { number: attempt_number(*number, "entry.abandoned_attempt")? }
+        }
+    };
+    Ok(RefundStep::Approve(entry).of(payment))
+}
