@@ -11,9 +11,9 @@ pub const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Time for which all callers share one summary of the money.
 pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
-/// Refunds that are read to group them by age. Each is one look-up.
+/// Refunds that are read to group them by age and status. Each is two look-ups.
 pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
-/// Oldest refunds that are listed: a screenful.
+/// Oldest refunds in each list: a screenful.
 pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
 /// Lower bounds of the age groups of refunds, in hours, oldest first.
 pub const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];

@@ -27,6 +27,7 @@ const CONSOLE: &[File] = files![
     "console/format.js",
     "console/main.js",
     "console/money.js",
+    "console/refunds.js",
     "console/repairs.js",
     "console/search.js",
     "console/timeline.js",

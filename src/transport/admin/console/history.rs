@@ -1,11 +1,13 @@
 //! History of one order, rebuilt from the ledger's records of it.
 //!
 //! The audit trail has every command, but no index by order. The records keep the position and the
-//! time of each step, with one exception: a late payment overwrites its order's expiry.
+//! time of each step, with exceptions: a late payment overwrites its order's expiry, a failed
+//! transfer removes the settlement that it undoes, and a refund keeps only its last attempt.
 
+use crate::domain::payment::failure::FailedTransferOf;
 use crate::domain::{
-    Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Payment, PaymentOutcome, Place, Refund,
-    ReversedPayment,
+    Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Payment, PaymentOutcome, Place, Refund, RefundReason,
+    ReversalKind, ReversedPayment, Rupiah,
 };
 use crate::limits;
 use crate::proto::admin::order_event::Event;
@@ -19,6 +21,9 @@ pub(super) struct History {
     /// `None` if payments name an order that was never placed.
     pub(super) order: Option<Order>,
     pub(super) events: Vec<OrderEvent>,
+    pub(super) refunds: Vec<v1::Refund>,
+    /// The time of the refunds' statuses.
+    pub(super) now: LedgerTime,
     /// A limit was reached, so events may be missing.
     pub(super) is_incomplete: bool,
 }
@@ -30,7 +35,7 @@ pub(super) fn read(view: &RocksView, id: OrderId, shows_documents: bool) -> Resu
     let order = view.order(id)?;
     let paid = view.payments_of_order(id, limits::SEARCH_PAYMENTS_MAX)?;
     let corrections = view.corrections_page(limits::SEARCH_CORRECTIONS_MAX, |correction| correction.order == id)?;
-    let mut events = Vec::new();
+    let (mut events, mut refunds, context) = (Vec::new(), Vec::new(), wire::refund_context(&view.totals()?));
     if let Some(order) = &order {
         events.extend(changes(order));
         for stamping in view.stampings_of_order(order, usize::MAX)? {
@@ -42,6 +47,7 @@ pub(super) fn read(view: &RocksView, id: OrderId, shows_documents: bool) -> Resu
     for (payment, refund) in &paid.payments {
         events.extend(of_payment(payment));
         events.extend(refund.iter().flat_map(|refund| of_refund(refund, payment, order.as_ref())));
+        refunds.extend(refund.iter().map(|refund| wire::refund_with_status(refund, payment, &context)));
     }
     for correction in &corrections.records {
         events.extend(of_correction(view, correction)?);
@@ -56,6 +62,8 @@ pub(super) fn read(view: &RocksView, id: OrderId, shows_documents: bool) -> Resu
         id,
         order,
         events: events.into_iter().map(to_wire).collect(),
+        refunds,
+        now: context.now,
         is_incomplete: paid.has_more || corrections.next.is_some(),
     };
     Ok(Some(history).filter(|history| !history.events.is_empty()))
@@ -64,9 +72,15 @@ pub(super) fn read(view: &RocksView, id: OrderId, shows_documents: bool) -> Resu
 /// Orders the events of one command: the cause, then the change of the order, then the refund.
 const fn rank(event: &Event) -> u8 {
     match event {
-        Event::Payment(_) | Event::WrongEntry(_) | Event::Stamping(_) | Event::Reversal(_) | Event::Correction(_) => 0,
+        Event::Payment(_)
+        | Event::WrongEntry(_)
+        | Event::Stamping(_)
+        | Event::Reversal(_)
+        | Event::Correction(_)
+        | Event::TransferFailed(_)
+        | Event::DisputeWon(_) => 0,
         Event::Change(_) => 1,
-        Event::RefundDue(_) | Event::RefundSettled(_) => 2,
+        Event::RefundDue(_) | Event::RefundSettled(_) | Event::RefundPartPaid(_) => 2,
     }
 }
 
@@ -83,24 +97,38 @@ fn changes(order: &Order) -> impl Iterator<Item = Timed> {
 }
 
 fn of_payment(payment: &Payment) -> Vec<Timed> {
-    let recorded = v1::Payment { reversals: Vec::new(), ..wire::payment(payment, None) };
-    let reversals = payment.reversals.iter().map(|reversal| {
+    let recorded = v1::Payment { reversals: Vec::new(), failed_transfers: Vec::new(), ..wire::payment(payment, None) };
+    let reversals = payment.reversals.iter().chain(payment.undone_reversals()).map(|reversal| {
         let reversed = ReversedPayment { payment: payment.name.clone(), order: payment.order, reversal: reversal.clone() };
         (reversal.place, reversal.at, Event::Reversal(wire::reversed_payment(&reversed)))
     });
-    [(payment.recorded, payment.recorded_at, Event::Payment(recorded))].into_iter().chain(reversals).collect()
+    let failures = payment.failures.iter().map(|failure| {
+        let failed = FailedTransferOf { payment: payment.name.clone(), order: payment.order, failure: failure.clone() };
+        let was_chargeback = failure.reversal.as_ref().is_some_and(|reversal| reversal.kind == ReversalKind::Chargeback);
+        let is_dispute = was_chargeback || payment.disputes.contains(&failure.reference);
+        let event = if is_dispute { Event::DisputeWon } else { Event::TransferFailed };
+        (failure.place, failure.at, event(wire::transfer_failed(&failed)))
+    });
+    [(payment.recorded, payment.recorded_at, Event::Payment(recorded))].into_iter().chain(reversals).chain(failures).collect()
 }
 
-fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> impl Iterator<Item = Timed> + use<> {
-    // Correcting a settlement moves `refund.due`, so the first position comes from its cause.
-    let fell_due = match payment.outcome {
-        PaymentOutcome::Applied(_) => order.and_then(Order::settled).map_or(refund.due, |(voided, _)| voided),
-        _ => payment.recorded,
+fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<Timed> {
+    // Undoing a settlement moves `refund.due`, so the first position comes from its cause.
+    let cause = match (refund.reason, &payment.outcome) {
+        (RefundReason::ReversalUndone, _) => payment.failures.iter().find(|it| it.made_due > Rupiah::ZERO).map(|it| it.place),
+        (_, PaymentOutcome::Applied(_)) => order.and_then(Order::settled).map(|(voided, _)| voided),
+        _ => Some(payment.recorded),
     };
-    let due = v1::Refund { amount_idr: wire::idr(refund.total()), returned_idr: 0, settled: None, ..wire::refund(refund) };
-    let settled =
-        refund.settled.as_ref().map(|settled| (settled.place, settled.at, Event::RefundSettled(wire::refund(refund))));
-    [Some((fell_due, refund.due_at, Event::RefundDue(due))), settled].into_iter().flatten()
+    let whole = wire::refund(refund);
+    let bare = v1::Refund { returned_idr: 0, settled: None, attempt: None, claim: None, parts: Vec::new(), ..whole.clone() };
+    let due = Event::RefundDue(v1::Refund { amount_idr: wire::idr(refund.total()), ..bare.clone() });
+    let mut events = vec![(cause.unwrap_or(refund.due), refund.due_at, due)];
+    for (part, shown) in refund.payout.parts.iter().zip(&whole.parts) {
+        let paid = v1::Refund { amount_idr: shown.amount_idr, settled: shown.settlement.clone(), ..bare.clone() };
+        events.push((part.settlement.place, part.settlement.at, Event::RefundPartPaid(paid)));
+    }
+    events.extend(refund.settled.as_ref().map(|settled| (settled.place, settled.at, Event::RefundSettled(whole))));
+    events
 }
 
 /// The wrong entry has left the ledger, so its time comes from the audit trail.

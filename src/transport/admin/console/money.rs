@@ -1,17 +1,22 @@
-//! Summary of the ledger's money: totals, refunds due by reason and by age, and stock.
+//! Summary of the ledger's money: totals, refunds due by reason, age and status, and stock.
+
+use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
 use crate::consensus::Consistency;
+use crate::domain::payment::obstacle::Obstacle;
+use crate::domain::payment::status::RefundContext;
 use crate::domain::{LedgerView as _, Refund, RefundReason, Series};
-use crate::proto::admin::{DueByAge, DueByReason, DueSum, GetMoneyResponse, SeriesStock};
+use crate::limits;
+use crate::proto::admin::{DueByAge, DueByReason, DueByStatus, DueSum, GetMoneyResponse, SeriesStock};
+use crate::proto::v1;
 use crate::storage::{DueTotal, RocksView, StorageError};
 use crate::transport::admin::recovery::holds_refunds;
 use crate::transport::errors::Failure;
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
-use crate::{clock, limits};
 
 const MS_PER_HOUR: u64 = 3_600_000;
 
@@ -20,14 +25,14 @@ pub(super) async fn read(handler: Handler<ClusterNode>) -> Result<GetMoneyRespon
     let within = limits::CALL_DEADLINE_DEFAULT;
     let deadline = Instant::now() + within;
     let (mark, view) = handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-    let money = handler.look_up_page(deadline, move || summarize(&view, clock::unix_ms())).await?;
+    let money = handler.look_up_page(deadline, move || summarize(&view)).await?;
     Ok(GetMoneyResponse { mark: Some(mark), ..money })
 }
 
-fn summarize(view: &RocksView, clock_ms: u64) -> Result<GetMoneyResponse, StorageError> {
+fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
     let totals = view.totals()?;
-    // The ledger's clock advances only with its log.
-    let now_ms = clock_ms.max(totals.ledger_time.0);
+    let context = wire::refund_context(&totals);
+    let now_ms = context.now.0;
     let mut aged = view.refunds_due(None, limits::CONSOLE_REFUNDS_AGED_MAX)?;
     // A refund whose settlement was corrected is last in the index, but keeps its age.
     aged.sort_by_key(|refund| refund.due_at);
@@ -39,6 +44,7 @@ fn summarize(view: &RocksView, clock_ms: u64) -> Result<GetMoneyResponse, Storag
     let stock = |series: &Series| SeriesStock { series: Some(wire::series(series)), free: series.free() };
     let refunds_held = holds_refunds(&totals);
     let listed = if refunds_held { 0 } else { limits::CONSOLE_REFUNDS_LISTED_MAX };
+    let Statuses { groups, by_hand, others } = statuses(view, &context, &aged, listed)?;
     Ok(GetMoneyResponse {
         mark: None,
         refunds_held,
@@ -48,9 +54,43 @@ fn summarize(view: &RocksView, clock_ms: u64) -> Result<GetMoneyResponse, Storag
         due_by_reason: by_reason().map(of_reason).collect(),
         due_by_age: by_age(aged.iter().map(|refund| (now_ms.saturating_sub(refund.due_at.0), total_of(refund)))),
         due_not_aged: to_wire(rest).filter(|rest| rest.refunds > 0),
-        oldest_due: aged.iter().take(listed).map(wire::refund).collect(),
+        due_by_status: groups,
+        oldest_due: by_hand,
+        oldest_others: others,
+        refund_policy: Some(wire::refund_policy(&totals.payouts.policy)),
+        spent_today_idr: wire::idr(totals.payouts.spent_on(context.now)),
         stock: view.all_series()?.iter().map(stock).collect(),
     })
+}
+
+struct Statuses {
+    groups: Vec<DueByStatus>,
+    by_hand: Vec<v1::Refund>,
+    others: Vec<v1::Refund>,
+}
+
+/// Groups `refunds` by status, and lists the first `listed` that a clerk may pay and may not pay.
+fn statuses(view: &RocksView, context: &RefundContext, refunds: &[Refund], listed: usize) -> Result<Statuses, StorageError> {
+    let (mut groups, mut by_hand, mut others) = (BTreeMap::<_, DueTotal>::new(), Vec::new(), Vec::new());
+    for refund in refunds {
+        // A refund without its payment is a finding of `check invariants`.
+        let Some(payment) = view.payment(&refund.payment)? else { continue };
+        let status = context.status(refund, &payment);
+        let due = groups.entry((status.state, status.payer, status.obstacle)).or_default();
+        *due = sum([*due, total_of(refund)].into_iter());
+        let list = if status.is_payable_by_hand() { &mut by_hand } else { &mut others };
+        if list.len() < listed {
+            list.push(wire::refund_with_status(refund, &payment, context));
+        }
+    }
+    let groups = groups.into_iter().map(|((state, payer, obstacle), due)| DueByStatus {
+        state: wire::refund_state(state).into(),
+        payer: wire::refund_payer(payer).into(),
+        obstacle: obstacle.map_or("", Obstacle::name).to_owned(),
+        explanation: obstacle.map_or("", Obstacle::explanation).to_owned(),
+        due: to_wire(due),
+    });
+    Ok(Statuses { groups: groups.collect(), by_hand, others })
 }
 
 /// Groups refunds, each with its age in milliseconds.

@@ -86,13 +86,13 @@ pub(super) async fn run(admin: &Admin, typed: &str, rights: &Rights, within: Dur
     let matched =
         |(name, order): &(_, OrderId)| PaymentMatch { payment: Some(wire::payment_name(name)), order_id: order.to_string() };
     response.payments = found.payments.iter().map(matched).collect();
-    if let Some(History { id, order, events, is_incomplete }) = found.history {
+    if let Some(History { id, order, events, refunds, now, is_incomplete }) = found.history {
         let codes = match order.as_ref().and_then(|order| order.serials()) {
             Some(range) => handler.range_with_codes(&range, until, &mut CodeBudget::per_response(rights)).await?.codes,
             None => Vec::new(),
         };
         let order = order.map(|order| wire::order(&order, codes));
-        response.history = Some(OrderHistory { order_id: id.to_string(), order, events });
+        response.history = Some(OrderHistory { order_id: id.to_string(), order, events, refunds, now_ms: wire::ms(now.0) });
         response.incomplete |= is_incomplete;
     }
     Ok(response)

@@ -55,6 +55,24 @@ export function label(value) {
 }
 
 /** @type {Record<string, string | undefined>} */
+const METHODS = {
+  "": "Method not recorded",
+  qris: "QRIS",
+  gopay: "GoPay",
+  shopeepay: "ShopeePay",
+  dana: "DANA",
+  ovo: "OVO",
+  linkaja: "LinkAja",
+  astrapay: "AstraPay",
+  other: "Another method",
+};
+
+/** @param {string} name A payment's method. */
+export function method(name) {
+  return METHODS[name] ?? label(name);
+}
+
+/** @type {Record<string, string | undefined>} */
 const REASONS = {
   order_unknown: "The payment names no known order",
   order_cancelled: "The order had been cancelled",
@@ -64,6 +82,7 @@ const REASONS = {
   no_stock: "Paid too late, and no stamps were left",
   void: "The buyer returned the stamps",
   seller_fault: "The seller voided the stamps",
+  reversal_undone: "A reversal voided the stamps, and was undone",
 };
 
 /** @param {string} reason A refund's reason, or the outcome of a payment that issued nothing. */

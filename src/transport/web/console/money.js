@@ -1,14 +1,14 @@
-// The money view: totals, payments without stamps, refunds due and stock.
+// The money view: totals, payments without stamps, refunds and stock.
 
 import { el } from "../shared/dom.js";
-import { dateTime } from "../shared/time.js";
 import { count, counted, duration, rupiah, why } from "./format.js";
-import { figure, heading, link, meter, note, notice, panel, paymentLink, table } from "./widgets.js";
+import { byStatus, policy, refundList } from "./refunds.js";
+import { empty, figure, heading, meter, note, notice, panel, table } from "./widgets.js";
 
 /** @import { Money } from "../shared/api.d.ts" */
 
 /** Refunds of payments that did issue stamps. */
-const AFTER_VOID = ["void", "seller_fault"];
+const AFTER_VOID = ["void", "seller_fault", "reversal_undone"];
 const NONE_DUE = "No refund is due.";
 const HELD = 'A restore may have lost their payouts, so they are held. See "stampede recover status".';
 
@@ -68,18 +68,18 @@ function byAge({ due_by_age, due_not_aged: rest, totals }) {
 }
 
 /** @param {Money} money */
-function oldest({ oldest_due, totals }) {
-  const rows = oldest_due.map((refund) => [
-    dateTime(refund.due_at_ms),
-    paymentLink(refund.payment),
-    link(refund.order_id),
-    why(refund.reason),
-    rupiah(refund.amount_idr),
-  ]);
-  const isPart = rows.length < totals.refunds_due;
-  const part = `${rows.length} of ${count(totals.refunds_due)}. "stampede refund list" has them all.`;
-  const titles = ["Due since", "Payment", "Order", "Reason", ">Amount"];
-  return panel("Oldest refunds due", isPart ? part : "", table(titles, rows, NONE_DUE));
+function toPayByHand({ oldest_due, due_not_aged: rest, now_ms }) {
+  const advice = 'Oldest first. Claim each before you pay it. "stampede refund list" has them all.';
+  const none = rest ? "None among the refunds that are grouped above." : "No refund waits for a clerk.";
+  const list = oldest_due.length > 0 ? refundList(oldest_due, now_ms, true) : empty(none);
+  return panel("Refunds to pay by hand", advice, list);
+}
+
+/** @param {Money} money */
+function notToPayByHand({ oldest_others, now_ms }) {
+  if (oldest_others.length === 0) return null;
+  const advice = 'Do not pay these. Oldest first. "stampede refund list --all" has them all.';
+  return panel("Refunds in progress or held", advice, refundList(oldest_others, now_ms, true));
 }
 
 /** @param {Money} money */
@@ -125,8 +125,10 @@ export function moneyView(money) {
     money.paid_not_issued > 0 && notice("bad", missing, "Tell an operator now."),
     money.refunds_held && notice("warn", "Pay out no refunds.", HELD),
     stats(money),
+    el("div", { class: "columns" }, byStatus(money), policy(money)),
     el("div", { class: "columns" }, byReason(money), byAge(money)),
-    !money.refunds_held && oldest(money),
+    !money.refunds_held && toPayByHand(money),
+    notToPayByHand(money),
     el("div", { class: "columns" }, stock(money), balance(money)),
   ];
 }

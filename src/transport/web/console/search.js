@@ -3,11 +3,12 @@
 import { el } from "../shared/dom.js";
 import { dateTime } from "../shared/time.js";
 import { count, label, rupiah } from "./format.js";
+import { refundList } from "./refunds.js";
 import { timeline } from "./timeline.js";
-import { badge, heading, link, note, notice, panel, paymentLink, table } from "./widgets.js";
+import { badge, empty, heading, link, note, notice, panel, paymentLink, table } from "./widgets.js";
 
 /** @import { Tone } from "../shared/dom.js" */
-/** @import { Found, History, Order, Stamp } from "../shared/api.d.ts" */
+/** @import { Found, History, Order, OrderEvent, Stamp } from "../shared/api.d.ts" */
 
 /** @type {Record<string, Tone | undefined>} */
 const STATE_TONES = { awaiting_payment: "warn", issued: "good", voided: "bad" };
@@ -64,20 +65,30 @@ function codes({ serials, quantity }) {
   if (!serials) return null;
   const range = `Serial numbers ${serials.first_number} to ${serials.first_number + quantity - 1}.`;
   if (serials.codes.length === 0) {
-    return panel("Stamps", range, el("p", { class: "muted empty" }, "Your role may not see the codes."));
+    return panel("Stamps", range, empty("Your role may not see the codes."));
   }
   const items = serials.codes.map((code) => el("li", {}, link(code)));
   return panel("Stamps", range, el("ol", { class: "codes" }, ...items));
 }
 
+/** @param {OrderEvent} event */
+function disputeNotice({ payment }) {
+  if (!payment?.open_disputes.length) return null;
+  const which = [" has the open dispute ", el("code", {}, payment.open_disputes.join(", ")), "."];
+  const advice = " Pay no refund for it until the dispute is won or lost.";
+  return notice("warn", "A payment is disputed.", paymentLink(payment.name), ...which, advice);
+}
+
 /** @param {History} history */
-function historyOf({ order_id, order, events }) {
+function historyOf({ order_id, order, events, refunds, now_ms }) {
   const state = order
     ? badge(STATE_TONES[order.state] ?? "info", label(order.state))
     : badge("bad", "Never placed");
   return [
     heading(`Order ${order_id}`, state, order ? "" : "Payments name this order, but it does not exist."),
+    ...events.map(disputeNotice),
     order && facts(order),
+    refunds.length > 0 && panel("Refunds", "", refundList(refunds, now_ms, false)),
     panel("History", "", timeline(events, order)),
     order && codes(order),
   ];

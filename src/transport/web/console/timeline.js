@@ -2,11 +2,11 @@
 
 import { el } from "../shared/dom.js";
 import { dateTime } from "../shared/time.js";
-import { counted, label, rupiah, why } from "./format.js";
+import { counted, label, method, rupiah, why } from "./format.js";
 import { link, note, paymentLink } from "./widgets.js";
 
 /** @import { Child, Tone } from "../shared/dom.js" */
-/** @import { Correction, Order, OrderEvent, Payment } from "../shared/api.d.ts" */
+/** @import { Correction, Order, OrderEvent, Payment, Refund, TransferFailed } from "../shared/api.d.ts" */
 /** @typedef {[Tone, string, ...Child[]]} Description A tone, a title and the details. */
 
 /** Longer runs of stampings are folded, so that they do not bury the other events. */
@@ -40,11 +40,12 @@ function ofChange({ change = "", at_ms }, order) {
  * @param {Payment} payment
  * @returns {Description}
  */
-function ofPayment({ name, amount_idr, fee_idr, outcome, aliases }) {
+function ofPayment({ name, amount_idr, fee_idr, outcome, aliases, method: paidBy }) {
   const details = [
     `${rupiah(amount_idr)}${fee_idr ? `, including a fee of ${rupiah(fee_idr)},` : ""} as `,
     paymentLink(name),
     aliases.length > 0 && `, also known as ${aliases.join(", ")}`,
+    paidBy && ` (${method(paidBy)})`,
     ".",
   ];
   if (outcome === "applied") return ["good", "Payment received", ...details];
@@ -56,6 +57,41 @@ function consequences({ stamps_voided, loss_idr }) {
   return [
     stamps_voided > 0 && ` It voided ${counted(stamps_voided, "stamp")}.`,
     loss_idr > 0 && ` The seller lost ${rupiah(loss_idr)}.`,
+  ];
+}
+
+/**
+ * @param {string} title
+ * @param {Refund} refund
+ * @returns {Description}
+ */
+function ofPayout(title, { amount_idr, payment, settled }) {
+  return [
+    "good",
+    title,
+    `${rupiah(amount_idr)} of `,
+    paymentLink(payment),
+    `, reference ${settled?.reference}.`,
+  ];
+}
+
+/**
+ * @param {TransferFailed} failed
+ * @param {boolean} isDispute
+ * @returns {Description}
+ */
+function ofFailure({ payment, transfer }, isDispute) {
+  const { reference, reversal, amount_idr, made_due_idr } = transfer;
+  let title = amount_idr > 0 ? "Refund payout bounced" : "Transfer failed";
+  if (isDispute) title = "Dispute won";
+  else if (reversal) title = "Refund reversed at the gateway";
+  return [
+    made_due_idr > 0 ? "bad" : "plain",
+    title,
+    paymentLink(payment),
+    `, reference ${reference}. `,
+    amount_idr > 0 ? `${rupiah(amount_idr)} came back.` : "The ledger had not counted it as paid.",
+    made_due_idr > 0 && ` The refund due grew by ${rupiah(made_due_idr)}.`,
   ];
 }
 
@@ -93,16 +129,15 @@ function describe(event, order) {
     const { amount_idr, payment, reason } = event.refund_due;
     return ["warn", "Refund due", `${rupiah(amount_idr)} of `, paymentLink(payment), `. ${why(reason)}.`];
   }
-  if (event.refund_settled) {
-    const { amount_idr, payment, settled } = event.refund_settled;
-    const reference = `, reference ${settled?.reference}.`;
-    return ["good", "Refund paid", `${rupiah(amount_idr)} of `, paymentLink(payment), reference];
-  }
+  if (event.refund_settled) return ofPayout("Refund paid", event.refund_settled);
+  if (event.refund_part_paid) return ofPayout("Refund paid in part", event.refund_part_paid);
+  if (event.transfer_failed) return ofFailure(event.transfer_failed, false);
+  if (event.dispute_won) return ofFailure(event.dispute_won, true);
   if (event.reversal) {
     const { payment, reversal } = event.reversal;
     const part = reversal.refund_part_idr;
     return [
-      "bad",
+      part === reversal.amount_idr ? "info" : "bad",
       `${label(reversal.kind)} at the gateway`,
       `${rupiah(reversal.amount_idr)} of `,
       paymentLink(payment),

@@ -64,13 +64,18 @@ export function figure(title, value, detail, tone) {
   );
 }
 
+/** @param {string} text Stands in a panel that has nothing to list. */
+export function empty(text) {
+  return el("p", { class: "muted empty" }, text);
+}
+
 /**
  * @param {string[]} titles A leading `>` aligns the column to the right.
  * @param {(Child | Child[])[][]} rows
  * @param {string} whenEmpty
  */
 export function table(titles, rows, whenEmpty = "") {
-  if (rows.length === 0) return el("p", { class: "muted empty" }, whenEmpty);
+  if (rows.length === 0) return empty(whenEmpty);
   /** @param {number} column */
   const align = (column) => ({ class: titles[column]?.startsWith(">") ? "number" : "" });
   const head = titles.map((title, column) => el("th", align(column), title.replace(/^>/, "")));

@@ -81,7 +81,11 @@ export interface Money {
   due_by_reason: { reason: string; due: DueSum }[];
   due_by_age: { age_min_ms: number; due: DueSum }[];
   due_not_aged?: DueSum;
+  due_by_status: (RefundStatus & { due: DueSum })[];
   oldest_due: Refund[];
+  oldest_others: Refund[];
+  refund_policy: RefundPolicy;
+  spent_today_idr: number;
   refunds_held: boolean;
   stock: { series: Series; free: number }[];
 }
@@ -115,13 +119,43 @@ export interface PaymentName {
   payment_id: string;
 }
 
-export interface Refund {
+export interface RefundPolicy {
+  midtrans: boolean;
+  xendit: boolean;
+  payout_links: boolean;
+  dry_run: boolean;
+  daily_cap_idr: number;
+  second_clerk_above_idr?: number;
+}
+
+export interface RefundStatus {
+  state: string;
+  payer: string;
+  explanation: string;
+}
+
+export interface Attempt {
+  number: number;
+  link: number;
+  state: string;
+  key: string;
+  reference: string;
+  started_at_ms: number;
+  sends: number;
+}
+
+export interface Refund extends RefundStatus {
   payment: PaymentName;
   order_id: string;
   amount_idr: number;
   reason: string;
   due_at_ms: number;
   settled?: { reference: string };
+  returned_idr: number;
+  method: string;
+  refundable_until_ms: number;
+  attempt?: Attempt;
+  claim?: { batch: string; clerk: string; claimed_at_ms: number };
 }
 
 export interface Found {
@@ -135,6 +169,8 @@ export interface History {
   order_id: string;
   order?: Order;
   events: OrderEvent[];
+  refunds: Refund[];
+  now_ms: number;
 }
 
 export interface Order {
@@ -160,6 +196,9 @@ export interface OrderEvent {
   reversal?: { payment: PaymentName; reversal: Reversal };
   wrong_entry?: Correction;
   correction?: Correction;
+  refund_part_paid?: Refund;
+  transfer_failed?: TransferFailed;
+  dispute_won?: TransferFailed;
 }
 
 export interface Payment {
@@ -168,6 +207,13 @@ export interface Payment {
   fee_idr: number;
   outcome: string;
   aliases: string[];
+  method: string;
+  open_disputes: string[];
+}
+
+export interface TransferFailed {
+  payment: PaymentName;
+  transfer: { reference: string; reversal?: Reversal; amount_idr: number; made_due_idr: number };
 }
 
 export interface Reversal {

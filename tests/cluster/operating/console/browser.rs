@@ -31,6 +31,11 @@ fn views() {
 }
 
 #[test]
+fn refunds() {
+    pytest("test_refunds.py");
+}
+
+#[test]
 fn failures() {
     pytest("test_failures.py");
 }

@@ -3,6 +3,7 @@
 mod browser;
 mod members;
 mod money;
+mod refunds;
 mod search;
 
 use stampede::proto::admin::console_service_client::ConsoleServiceClient;

@@ -14,7 +14,7 @@ fn try_search(cluster: &Cluster, query: &str) -> Result<SearchResponse, Status> 
     console(cluster, 1, async |client| client.search(SearchRequest { query: query.to_owned() }).await)
 }
 
-fn search(cluster: &Cluster, query: &str) -> SearchResponse {
+pub(super) fn search(cluster: &Cluster, query: &str) -> SearchResponse {
     try_search(cluster, query).unwrap()
 }
 
@@ -22,7 +22,7 @@ fn order_found(cluster: &Cluster, query: &str) -> Option<String> {
     search(cluster, query).history.map(|history| history.order_id)
 }
 
-fn story(cluster: &Cluster, order: u32) -> Vec<String> {
+pub(super) fn story(cluster: &Cluster, order: u32) -> Vec<String> {
     let events = search(cluster, &order_id(order)).history.unwrap().events;
     assert!(events[0].at_ms > 0 && events.is_sorted_by_key(|event| event.at_ms), "{events:?}");
     let id = |name: Option<v1::PaymentName>| name.unwrap().payment_id;
@@ -32,6 +32,9 @@ fn story(cluster: &Cluster, order: u32) -> Vec<String> {
         Event::Stamping(it) => format!("stamping {} on {}", it.number, it.document_sha256[0]),
         Event::RefundDue(it) => format!("due {} {}", id(it.payment), it.amount_idr),
         Event::RefundSettled(it) => format!("settled {} {}", id(it.payment), it.amount_idr),
+        Event::RefundPartPaid(it) => format!("part {} {}", id(it.payment), it.amount_idr),
+        Event::TransferFailed(it) => format!("failed {} {}", id(it.payment), it.transfer.unwrap().amount_idr),
+        Event::DisputeWon(it) => format!("won {} {}", id(it.payment), it.transfer.unwrap().amount_idr),
         Event::Reversal(it) => format!("reversal {} {}", id(it.payment), it.reversal.unwrap().amount_idr),
         Event::WrongEntry(it) => format!("wrong {} {}", id(it.payment), it.amount_idr),
         Event::Correction(it) => format!("correction {} {}", id(it.payment), it.reason),
