@@ -1,5 +1,6 @@
 //! Tests of what other systems send: the examples, stock clients, and gateways' webhooks.
 
+mod demo;
 mod examples;
 mod openapi;
 mod webhooks;
