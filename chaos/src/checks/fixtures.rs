@@ -73,6 +73,10 @@ pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
         aliases: Vec::new(),
         reversals: Vec::new(),
         lost_idr: 0,
+        method: None,
+        open_disputes: Vec::new(),
+        failures: Vec::new(),
+        paid_links: Vec::new(),
     }
 }
 
@@ -87,6 +91,7 @@ pub(super) fn refund(reason: RefundReason) -> RefundSeen {
         due_at_ms: 50,
         settled: None,
         returned_idr: 0,
+        payout: None,
     }
 }
 

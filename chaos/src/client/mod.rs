@@ -13,7 +13,7 @@
 //!
 //! Four transports share these rules: unary gRPC calls, the same calls through `rest`, the `stream`
 //! on which portals submit batches, and the `webhook` through which gateways report payments. Calls
-//! to the admin port (`operators`) are unary, and so is each `batch` of a bulk load.
+//! to the admin port (`operators`, `refunds`) are unary, and so is each `batch` of a bulk load.
 //! [`crate::traffic`] decides which requests to send, and when to retry.
 
 mod batch;
@@ -24,6 +24,7 @@ mod failures;
 mod notices;
 mod operators;
 mod receipts;
+mod refunds;
 mod renewing;
 mod rest;
 mod slots;
@@ -32,6 +33,7 @@ mod unary;
 mod webhook;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -143,6 +145,10 @@ pub struct Client {
     pub(crate) failed_calls: FailedCalls,
     pub(crate) rest_share: RestShare,
     pub(crate) receipts: Arc<Receipts>,
+    /// Every node has reported the feature level that brought the refund service.
+    has_refund_service: AtomicBool,
+    /// Approvals are sent under another name than entries.
+    pub(crate) has_second_clerk: bool,
 }
 
 /// State for responses that no caller waits for any more.
@@ -188,6 +194,14 @@ macro_rules! of_operators {
     };
 }
 use of_operators;
+
+/// Matches the requests that go to the admin port's refund service.
+macro_rules! of_refunds {
+    () => {
+        Request::Refund { .. } | Request::SetRefundPolicy(_)
+    };
+}
+use of_refunds;
 
 /// Matches the requests that go to the admin port's payment service.
 macro_rules! of_clerks {
@@ -241,6 +255,8 @@ impl Client {
             failed_calls: FailedCalls::default(),
             rest_share: RestShare::default(),
             receipts,
+            has_refund_service: AtomicBool::new(false),
+            has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
         }
     }
 

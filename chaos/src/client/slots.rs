@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-use super::{Call, Transport, of_clerks, of_operators, rest};
+use super::{Call, Transport, of_clerks, of_operators, of_refunds, rest};
 use crate::history::Request;
 use crate::limits;
 
@@ -34,7 +34,7 @@ impl ConnectionSlots {
             (Transport::Rest { .. }, request) if rest::is_about_payment(request) => &self.rest_clerk,
             (Transport::Rest { .. }, _) => &self.rest_portal,
             (_, Request::RecordPayment { .. }) => &self.gateways,
-            (_, of_operators!() | of_clerks!()) => &self.operators,
+            (_, of_operators!() | of_clerks!() | of_refunds!()) => &self.operators,
             _ => &self.public,
         }
     }

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, of_clerks, of_operators, operators};
+use super::refunds::RefundClients;
+use super::{
+    Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, of_clerks, of_operators, of_refunds, operators,
+};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
@@ -22,8 +25,9 @@ pub(super) struct Unary {
     /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
     payment_reads: IssuanceServiceClient<Channel>,
     redemptions: ReceiptServiceClient<Channel>,
-    operators: AdminServiceClient<Channel>,
+    pub(super) operators: AdminServiceClient<Channel>,
     clerks: PaymentServiceClient<Channel>,
+    refunds: RefundClients,
 }
 
 impl Unary {
@@ -32,15 +36,18 @@ impl Unary {
         // One connection carries the payments of both gateways, which only a clerk may record.
         let clerk = || issuance_client(client, &dialer.in_role(Role::Clerk));
         let payment_reads = if dialer.has_tls() { clerk() } else { public.clone() };
-        let clerks = PaymentServiceClient::new(channel(admin, &dialer.in_role(Role::Clerk)));
+        let [as_admin, as_clerk, as_second_clerk] =
+            [dialer.clone(), dialer.in_role(Role::Clerk), dialer.in_role(Role::SecondClerk)]
+                .map(|dialer| channel(admin, &dialer));
         let redemptions = ReceiptServiceClient::new(channel(client, &dialer.in_role(Role::Portal)));
         Self {
             public,
             gateways: clerk(),
             payment_reads,
             redemptions,
-            operators: AdminServiceClient::new(channel(admin, dialer)),
-            clerks,
+            operators: AdminServiceClient::new(as_admin.clone()),
+            clerks: PaymentServiceClient::new(as_clerk.clone()),
+            refunds: RefundClients::new(as_admin, as_clerk, as_second_clerk),
         }
     }
 
@@ -56,7 +63,7 @@ pub(super) async fn call_unary(
     deadline: Option<Duration>,
     receipts: Arc<Receipts>,
 ) -> Outcome {
-    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks } = client;
+    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks, refunds } = client;
     macro_rules! public {
         ($method:ident, $message:expr, $outcome:expr) => {
             call!(public, $method, $message, !request.is_write(), deadline, $outcome)
@@ -91,6 +98,7 @@ pub(super) async fn call_unary(
             call!(redemptions, redeem_receipt, redeem, false, deadline, convert::redeemed)
         }
         of_clerks!() => operators::call_payments(clerks, request, deadline).await,
+        of_refunds!() => refunds.call(request, deadline).await,
         of_operators!() => operators::call_admin(operators, request, deadline).await,
     }
 }

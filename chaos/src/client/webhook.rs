@@ -158,7 +158,8 @@ fn bare_acknowledgement() -> Outcome {
 
 fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     let body: Body = serde_json::from_slice(body).unwrap_or_default();
-    if status.is_success() {
+    // A late report of a transfer that has failed is refused, but acknowledged to the gateway.
+    if status.is_success() && body.error.as_ref().is_none_or(|error| error.reason != "TRANSFER_FAILED") {
         let reversed = body.reversal.as_ref().and_then(reversed_outcome);
         return reversed.or_else(|| recorded_outcome(body.payment.as_ref()?)).unwrap_or_else(bare_acknowledgement);
     }
@@ -219,6 +220,9 @@ mod tests {
             "log_index":"9","offset":"2","term":"4"}}}"#;
         let Outcome::Refused { place, field, .. } = classify(409, reused) else { panic!("it is refused") };
         assert_eq!((place, &*field), (Some(Place { log_index: 9, offset: 2 }), "amount_idr"));
+        let failed = reused.replace("PAYMENT_ID_REUSED", "TRANSFER_FAILED");
+        assert!(matches!(classify(200, &failed), Outcome::Refused { place: Some(_), .. }));
+        assert_eq!(classify(200, reused), bare_acknowledgement());
         let forged = Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
         assert_eq!(classify(401, r#"{"outcome":"forged","message":"no"}"#), forged);
     }

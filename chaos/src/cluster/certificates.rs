@@ -37,18 +37,23 @@ pub(crate) struct Authority {
 
 impl Authority {
     fn client_folder(&self, role: Role) -> PathBuf {
-        self.folder.join(format!("{}-{CALLER_NAME}", role.name()))
+        self.folder.join(format!("{}-{}", role.name(), caller_name(role)))
     }
 
     fn configs(&self, trusted: &[&Self]) -> anyhow::Result<Configs> {
-        let [portal, clerk, admin] = Role::ALL.map(|role| client_config(&bundle(trusted), Some(&self.client_folder(role))));
-        Ok([portal?, clerk?, admin?])
+        let [portal, clerk, second_clerk, admin] =
+            Role::ALL.map(|role| client_config(&bundle(trusted), Some(&self.client_folder(role))));
+        Ok([portal?, clerk?, second_clerk?, admin?])
     }
 
     /// An admin of this CA, which trusts the servers of the `trusted` ones. It is never renewed.
     pub(crate) fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
         Ok(Identity::local_admin(watch::channel(self.configs(trusted)?).1))
     }
+}
+
+fn caller_name(role: Role) -> &'static str {
+    if role == Role::SecondClerk { "drill-second" } else { CALLER_NAME }
 }
 
 fn bundle(authorities: &[&Authority]) -> String {
@@ -75,7 +80,7 @@ impl Issuer {
         self.cert(&folder, &["create-ca", &self.cluster_name]).await?;
         self.cert(&folder, &["create-node", &self.node_names().collect::<Vec<_>>().join(",")]).await?;
         for role in Role::ALL {
-            self.cert(&folder, &["create-client", role.name(), CALLER_NAME]).await?;
+            self.cert(&folder, &["create-client", role.name(), caller_name(role)]).await?;
         }
         Ok(Authority { pem: fs::read_to_string(folder.join(AUTHORITIES))?, folder })
     }

@@ -1,8 +1,10 @@
 //! Binary encoding of history records. A call and its response take 64 to 128 bytes together.
 //! Trailing bytes after a record are an error.
 
+use prost::Message;
+
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
-use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct, take_optional_group};
+use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct, get_bytes, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::live::RealTotals;
 use super::observed::{
@@ -16,6 +18,9 @@ use super::record::{
     Consistency, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
     ReadAnswer, Receipt, Record, Request, Return, WriteAnswer, Written,
 };
+use super::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed};
+use crate::proto::admin::{RefundCommand, RefundPolicy};
+use crate::proto::v1::{RefundPayer, RefundState};
 
 pub(super) fn encode(record: &Record, out: &mut Vec<u8>) {
     record.put(out);
@@ -82,6 +87,18 @@ impl Coded for CodesSeen {
     }
 }
 
+/// Encoded as its protocol message.
+impl Coded for RefundStep {
+    fn put(&self, out: &mut Vec<u8>) {
+        RefundCommand { payment: None, command: Some(self.clone()) }.encode_to_vec().put(out);
+    }
+
+    fn get(input: &mut &[u8]) -> Decoded<Self> {
+        let message = RefundCommand::decode(get_bytes(input)?);
+        message.ok().and_then(|message| message.command).ok_or(Malformed("a step of a payout"))
+    }
+}
+
 coded_struct! {
     Place { log_index, offset }
     PaymentName { gateway, payment_id }
@@ -94,9 +111,18 @@ coded_struct! {
         order, account, series, quantity, amount_idr, state, placed, placed_at_ms, expires_at_ms, settled, settled_at_ms, serials, paid_by,
         issued_at_ms, [revoked] stamped
     }
-    PaymentSeen { payment, order, amount_idr, outcome, recorded, [fee_idr, aliases, reversals, lost_idr] recorded_at_ms, refund }
-    RefundSeen { payment, order, amount_idr, reason, due, [returned_idr] due_at_ms, settled }
-    PaymentDetails { fee_idr, other_ids, exclusive_id }
+    PaymentSeen {
+        payment, order, [method, open_disputes, failures, paid_links] amount_idr, outcome, recorded,
+        [fee_idr, aliases, reversals, lost_idr] recorded_at_ms, refund
+    }
+    RefundSeen { payment, order, [payout] amount_idr, reason, due, [returned_idr] due_at_ms, settled }
+    PayoutSeen { state, payer, obstacle, method, attempt, claim, parts }
+    AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }
+    PartSeen { reference, amount_idr, place, settled_at_ms }
+    FailureSeen { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, place, failed_at_ms }
+    TransferFailed { payment, order, failure }
+    RefundPolicy { version, midtrans, xendit, payout_links, dry_run, daily_cap_idr, second_clerk_above_idr }
+    PaymentDetails { [method] fee_idr, other_ids, exclusive_id }
     ReversalSeen { reference, effect, settles_refund, voids_order, place, reversed_at_ms }
     ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr }
     PaymentReversed { payment, order, reversal }
@@ -156,6 +182,8 @@ coded_enum! {
         18 CorrectEntry { payment, entry, reason },
         19 VoidForSellerFault { order },
         20 RedeemReceipt { order, stamping, account, receipt },
+        21 SetRefundPolicy(policy),
+        22 Refund { payment, step },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },
@@ -164,6 +192,7 @@ coded_enum! {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled, 5 Voided { refund_idr },
         6 Stamped { series, number, code }, 7 RefundSettled, 8 PolicySet, 9 Noticed { outcome },
         10 Reversed(reversed), 11 ReversalNoticed(effect), 12 Corrected(correction), 13 Redeemed { order, code },
+        14 StepTaken, 15 Claimed { amount_idr }, 16 TransferFailed(failed),
     }
     ReadAnswer {
         1 Absent, 2 Order(order), 3 Payment(payment), 4 SerialForged, 5 SerialUnknown, 6 SerialIssued { order, issued_at_ms },
@@ -176,7 +205,10 @@ coded_enum! {
     PaymentOutcome { 1 Applied, 2 OrderUnknown, 3 OrderCancelled, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 OrderVoided }
     RefundReason {
         1 OrderUnknown, 2 OrderCancelled, 3 OrderVoided, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 Void, 8 SellerFault,
+        9 ReversalUndone,
     }
+    RefundState { 0 Unspecified, 1 Due, 2 NeedsDestination, 3 InFlight, 4 Paid, 5 Bounced }
+    RefundPayer { 0 Unspecified, 1 Nobody, 2 Automatic, 3 Portal, 4 Clerk }
     ReversalKind { 1 Refund, 2 Chargeback }
     ReversedAmount { 1 Part(idr), 2 Total(idr), 3 Rest }
     PaymentState { 1 Applied, 2 RefundDue, 3 Refunded, 4 Reversed }
@@ -186,6 +218,8 @@ coded_enum! {
     ProviderStep {
         1 ChargeAccepted, 2 NoticeSent { nth, op }, 3 NoticeAnswered { nth, op, accepted }, 4 PaidOut { reference },
         5 FeeAdded, 6 Returned { reference, kind }, 7 NoticeLost,
+        8 TransferAsked { key }, 9 TransferAccepted { key, reference, is_link }, 10 TransferPaid { reference },
+        11 TransferFailed { reference }, 12 TransferNotified { reference }, 13 Mishap { kind },
     }
     Phase { 1 WarmUp, 2 Faults, 3 Heal, 4 Ask, 5 Drain, 6 Scan, 7 End }
 }
@@ -226,6 +260,7 @@ mod tests {
             due,
             due_at_ms: 1,
             returned_idr: 2_500,
+            payout: Some(Box::new(PayoutSeen { claim: Some(("b".into(), 7_500, 3)), ..PayoutSeen::default() })),
             settled,
         };
         let settled = SettlementSeen { reference: "back-1".into(), place: due, settled_at_ms: 2 };
@@ -277,7 +312,9 @@ mod tests {
         let [Record::Invoke(plain), _] = a_paid_order() else { unreachable!() };
         let mut detailed = plain.clone();
         let Request::RecordPayment { details, .. } = &mut detailed.request else { unreachable!() };
-        *details = PaymentDetails { fee_idr: 4_440, other_ids: vec!["p-2".into()], exclusive_id: None }.stated();
+        *details =
+            PaymentDetails { fee_idr: 4_440, other_ids: vec!["p-2".into()], exclusive_id: None, method: Some("qris".into()) }
+                .stated();
         let [plain, detailed] = [plain, detailed].map(Record::Invoke);
         assert!(encoded(&plain).ends_with(&[7, 7, 0xc0, 0xb8, 2]), "the amount follows the order");
         assert_eq!(decode(&encoded(&detailed)), Ok(detailed));

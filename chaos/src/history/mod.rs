@@ -19,6 +19,7 @@ mod payment_id;
 pub mod payments;
 pub mod reader;
 pub mod record;
+pub(crate) mod refunds;
 pub mod restore;
 mod values;
 pub mod wire;
@@ -43,6 +44,7 @@ pub use record::{
     Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose,
     Read, ReadAnswer, Receipt, Record, Request, Return, SeriesCode, Text, WriteAnswer, Written,
 };
+pub(crate) use refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed, undone_reversals};
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
 pub use values::{order_id, order_text, series_code, series_text};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};

@@ -2,6 +2,7 @@
 
 use super::payment_id::PaymentId;
 use super::payments::ReversalSeen;
+use super::refunds::{FailureSeen, PartSeen, PayoutSeen};
 pub use super::values::PaymentOutcome;
 use super::values::{OrderId, PaymentName, Place, SeriesCode, Text};
 
@@ -71,10 +72,16 @@ pub struct PaymentSeen {
     /// The part of the amount that was paid on top of the price.
     pub fee_idr: i64,
     pub aliases: Vec<PaymentId>,
-    /// Oldest first.
+    /// Oldest first, without those that were undone.
     pub reversals: Vec<ReversalSeen>,
     /// What the buyer has in valid stamps and returned money beyond the amount.
     pub lost_idr: i64,
+    pub method: Option<Text>,
+    pub open_disputes: Vec<Text>,
+    /// Oldest first.
+    pub failures: Vec<FailureSeen>,
+    /// The references of the payout links that have paid, even if they then bounced.
+    pub paid_links: Vec<Text>,
 }
 
 /// Refund due for one payment.
@@ -88,8 +95,10 @@ pub struct RefundSeen {
     pub due_at_ms: i64,
     /// `None` while the refund is still due.
     pub settled: Option<SettlementSeen>,
-    /// What partial reversals paid of it, which is no longer part of `amount_idr`.
+    /// What was paid of it before, which is no longer part of `amount_idr`.
     pub returned_idr: i64,
+    /// `None` from a node that knows nothing of payouts.
+    pub payout: Option<Box<PayoutSeen>>,
 }
 
 impl RefundSeen {
@@ -97,6 +106,11 @@ impl RefundSeen {
     #[must_use]
     pub const fn total_idr(&self) -> i64 {
         self.amount_idr.wrapping_add(self.returned_idr)
+    }
+
+    /// The settlements that paid only a part of it.
+    pub(crate) fn parts(&self) -> &[PartSeen] {
+        self.payout.as_ref().map_or(&[], |payout| &payout.parts)
     }
 }
 
@@ -113,6 +127,8 @@ pub enum RefundReason {
     Void,
     /// The payment issued stamps, which the seller voided for its own fault.
     SellerFault,
+    /// A reversal voided stamps of the payment, and its money came back to the seller.
+    ReversalUndone,
 }
 
 impl RefundReason {

@@ -10,7 +10,9 @@ use super::lists::{OrderList, PaymentList};
 use super::live::RealTotals;
 use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
+use super::refunds::{RefundStep, TransferFailed};
 pub use super::values::{Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
+use crate::proto::admin::RefundPolicy;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Record {
@@ -176,6 +178,12 @@ pub enum Request {
         void_refund_percent: u32,
         void_window_ms: i64,
     },
+    SetRefundPolicy(RefundPolicy),
+    /// A step of a payout, a dispute or a failed transfer.
+    Refund {
+        payment: PaymentName,
+        step: Box<RefundStep>,
+    },
     /// The receipt is opaque, so `order` and `stamping` record what it stands for.
     RedeemReceipt {
         order: OrderId,
@@ -225,6 +233,8 @@ impl Request {
             | Self::StampDocument { .. }
             | Self::SettleRefund { .. }
             | Self::RedeemReceipt { .. }
+            | Self::SetRefundPolicy(_)
+            | Self::Refund { .. }
             | Self::SetPolicy { .. } => true,
             Self::GetOrder { .. }
             | Self::GetPayment { .. }
@@ -234,6 +244,18 @@ impl Request {
             | Self::ListOrders(_)
             | Self::ListPayments(_) => false,
         }
+    }
+
+    pub(crate) fn refund_step(payment: &PaymentName, step: RefundStep) -> Self {
+        Self::Refund { payment: payment.clone(), step: Box::new(step) }
+    }
+
+    /// Removes the method from the report of a payment, and returns it.
+    pub(crate) fn take_method(&mut self) -> Option<Text> {
+        let Self::RecordPayment { details, .. } = self else { return None };
+        let method = details.as_mut()?.method.take()?;
+        details.take_if(|rest| **rest == PaymentDetails::default());
+        Some(method)
     }
 
     /// The order that it would place.
@@ -328,6 +350,12 @@ pub enum WriteAnswer {
         order: OrderId,
         code: Text,
     },
+    /// A step of a payout, or a refund policy, whose response says no more.
+    StepTaken,
+    Claimed {
+        amount_idr: i64,
+    },
+    TransferFailed(Box<TransferFailed>),
 }
 
 impl WriteAnswer {

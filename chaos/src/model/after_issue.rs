@@ -3,7 +3,7 @@
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
 use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Text, withdrawn_idr};
+use crate::history::{Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr};
 
 impl Ledger {
     /// The policy in force, and its version.
@@ -13,7 +13,7 @@ impl Ledger {
         (version, self.policies.last().copied().unwrap_or(FIRST_POLICY))
     }
 
-    fn now(&self, place: Place) -> Settled {
+    pub(super) const fn now(&self, place: Place) -> Settled {
         Settled { place, at_ms: self.now_ms }
     }
 
@@ -25,8 +25,10 @@ impl Ledger {
         };
         if let (OrderState::Voided, Some(voided)) = (order.state, order.settled) {
             // A buyer's void owes nothing if the gateway has already returned its share.
-            let owed = self.refunds.get(paid_by).map(|refund| (refund.reason, refund.amount_idr + refund.returned_idr));
-            let (voided_for, refund_idr) = owed.unwrap_or((RefundReason::Void, 0));
+            let owed = self.refunds.get(paid_by).filter(|refund| refund.reason != RefundReason::ReversalUndone);
+            let (voided_for, total_idr) = owed.map_or((RefundReason::Void, 0), |refund| (refund.reason, refund.total_idr()));
+            let for_reversals_idr: i64 = self.failures(paid_by).iter().map(|failure| failure.newly_owed_idr).sum();
+            let refund_idr = (total_idr - for_reversals_idr).max(0);
             if *revoked == order.quantity || voided_for != reason {
                 return refused(place, "ORDER_VOIDED", vec![]);
             }
@@ -48,12 +50,13 @@ impl Ledger {
 
     /// What a void of an issued order owes.
     pub(super) fn void_refund_idr(&self, order: &Order, reason: RefundReason) -> i64 {
-        let payment = &self.payments[&order.issued.as_ref().expect("the caller has seen that it is issued").paid_by];
+        let name = &order.issued.as_ref().expect("the caller has seen that it is issued").paid_by;
+        let payment = &self.payments[name];
         let share_idr = match reason {
             RefundReason::Void => refund_amount(order.amount_idr, self.policy().1.void_refund_percent),
             _ => payment.amount_idr,
         };
-        (share_idr - withdrawn_idr(&payment.reversals)).max(0)
+        (share_idr - withdrawn_idr(&payment.reversals) - self.refunds.get(name).map_or(0, Refund::total_idr)).max(0)
     }
 
     /// Voids an order that is issued and unused.
@@ -64,8 +67,18 @@ impl Ledger {
         self.count_as_void(id, order.valid_stamps());
         self.leave_state(id, OrderState::Voided, place);
         self.totals.orders_voided += 1;
-        if refund_idr > 0 {
-            self.owe(place, &paid_by, id, refund_idr, reason);
+        match self.refunds.get_mut(&paid_by) {
+            _ if refund_idr == 0 => {}
+            None => self.owe(place, &paid_by, id, refund_idr, reason),
+            // An undone reversal has left a refund for some of the stamps.
+            Some(earlier) => {
+                earlier.reason = reason;
+                if earlier.settled.is_some() {
+                    earlier.due.at_ms = self.now_ms;
+                }
+                let (due_idr, paid_idr) = (earlier.due_idr() + refund_idr, earlier.total_idr() - earlier.due_idr());
+                self.owe_again(place, &paid_by, due_idr, paid_idr, self.settlements(&paid_by));
+            }
         }
         self.rebalance(&paid_by, before);
         Answer::Voided { refund_idr }
@@ -103,13 +116,48 @@ impl Ledger {
     }
 
     pub(super) fn settle_refund(&mut self, place: Place, payment: &PaymentName, amount_idr: i64, reference: &Text) -> Reply {
-        if self.is_recovery_open() && self.refunds.get(payment).is_some_and(|refund| refund.settled.is_none()) {
-            return refused(place, "RECOVERY_OPEN", vec![]);
+        let Some(due_idr) = self.refunds.get(payment).map(Refund::due_idr).filter(|due_idr| *due_idr > 0) else {
+            return self.settle_refund_now(place, payment, amount_idr, reference);
+        };
+        if let Some(reply) = self.repeated_settlement(place, payment, amount_idr, reference) {
+            return reply;
+        }
+        let progress = self.progress(payment);
+        if let Some(reason) =
+            progress.open_attempt().map(|_| "ATTEMPT_OPEN").or(self.is_recovery_open().then_some("RECOVERY_OPEN"))
+        {
+            return refused(place, reason, vec![]);
+        }
+        // More may have fallen due since the clerk claimed it.
+        if amount_idr < due_idr && progress.claim.as_ref().is_some_and(|claim| claim.amount_idr == amount_idr) {
+            self.change_progress(payment, |progress| progress.claim = None);
+            self.settle_part(place, payment, reference, amount_idr);
+            return executed(place, Answer::RefundSettled);
         }
         self.settle_refund_now(place, payment, amount_idr, reference)
     }
 
-    /// Settles whether or not a recovery is open.
+    /// The reply if this transfer has failed, or has already paid the refund or a part of it.
+    pub(super) fn repeated_settlement(
+        &self,
+        place: Place,
+        payment: &PaymentName,
+        amount_idr: i64,
+        reference: &Text,
+    ) -> Option<Reply> {
+        if self.failure(payment, reference).is_some() {
+            return Some(refused(place, "TRANSFER_FAILED", vec![]));
+        }
+        let known = self.settlements(payment).into_iter().find(|part| part.reference == *reference)?;
+        let differs = differing(&[("amount_idr", known.amount_idr != amount_idr)]);
+        Some(if differs.is_empty() {
+            replay(known.place, Answer::RefundSettled)
+        } else {
+            refused(place, "REFUND_REUSED", differs)
+        })
+    }
+
+    /// Settles whether or not the refund is held or in flight.
     pub(super) fn settle_refund_now(
         &mut self,
         place: Place,
@@ -118,6 +166,9 @@ impl Ledger {
         reference: &Text,
     ) -> Reply {
         let Some(refund) = self.refunds.get(payment) else { return refused(place, "REFUND_UNKNOWN", vec![]) };
+        if let Some(reply) = self.repeated_settlement(place, payment, amount_idr, reference) {
+            return reply;
+        }
         if let Some((there, settled)) = &refund.settled {
             let differs = differing(&[("amount_idr", refund.amount_idr != amount_idr), ("reference", there != reference)]);
             return if differs.is_empty() {
@@ -143,6 +194,23 @@ impl Ledger {
         self.totals.refunds_settled += 1;
         self.totals.refund_due_idr -= refund.amount_idr;
         self.totals.refunded_idr += refund.amount_idr;
+        self.change_progress(payment, |progress| progress.claim = None);
+    }
+
+    /// As [`Self::pay_part`], for a transfer that is not a reversal.
+    pub(super) fn settle_part(&mut self, place: Place, payment: &PaymentName, reference: &Text, amount_idr: i64) {
+        let part = PartSeen { reference: reference.clone(), amount_idr, place, settled_at_ms: self.now_ms };
+        self.change_progress(payment, |progress| progress.parts.push(part));
+        self.pay_part(payment, amount_idr);
+    }
+
+    /// Records that less than is due was paid out.
+    pub(super) fn pay_part(&mut self, payment: &PaymentName, amount_idr: i64) {
+        let refund = self.refunds.get_mut(payment).expect("looked up by the caller");
+        refund.amount_idr -= amount_idr;
+        refund.returned_idr += amount_idr;
+        self.totals.refund_due_idr -= amount_idr;
+        self.totals.refunded_idr += amount_idr;
     }
 
     pub(super) fn set_policy(&mut self, place: Place, version: u32, percent: u32, window_ms: i64) -> Reply {
@@ -169,7 +237,7 @@ impl Ledger {
 }
 
 /// A fraction of a rupiah is rounded up.
-fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
+pub(super) fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
     (amount_idr * i64::from(percent) + 99) / 100
 }
 

@@ -1,7 +1,7 @@
 //! Model rules that voids, reversals and corrections share: voiding stamps, and dividing what is
 //! left of a payment.
 
-use super::ledger::{Ledger, Order};
+use super::ledger::{Ledger, Order, Refund};
 use crate::history::{OrderId, OrderState, PaymentName, PaymentOutcome, Place, withdrawn_idr};
 
 /// The difference between a payment's amount and what its buyer has in stamps and money.
@@ -24,7 +24,7 @@ impl Ledger {
     pub(super) fn balance(&self, name: &PaymentName) -> Balance {
         let payment = &self.payments[name];
         let stamps_idr = self.issued_by(name).map_or(0, |(_, order)| order.value_of(order.valid_stamps()));
-        let refund_idr = self.refunds.get(name).map_or(0, |refund| refund.amount_idr + refund.returned_idr);
+        let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
         let left_idr = payment.amount_idr - stamps_idr - refund_idr - withdrawn_idr(&payment.reversals);
         // Held money is used up first, so the fee is the last to go.
         let fees_idr = left_idr.clamp(0, payment.fee_idr);

@@ -2,8 +2,9 @@
 
 use super::balance::Balance;
 use super::ledger::Ledger;
+use super::refunds::Progress;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text};
+use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals};
 
 impl Ledger {
     pub(super) fn correct_entry(&mut self, place: Place, name: &PaymentName, entry: Place, reason: &Text) -> Reply {
@@ -21,11 +22,21 @@ impl Ledger {
         if !is_settlement && payment.recorded != entry {
             return refused(place, "ENTRY_UNKNOWN", vec![]);
         }
-        if payment.reversals.iter().any(|reversal| reversal.place >= entry) {
+        let was_reversed = !is_settlement && undone_reversals(self.failures(name)).next().is_some();
+        if was_reversed || payment.reversals.iter().any(|reversal| reversal.place >= entry) {
             return refused(place, "PAYMENT_REVERSED", vec![]);
         }
-        if !is_settlement && settled.is_some() {
-            return refused(place, "REFUND_SETTLED", vec![]);
+        let progress = self.progress(name);
+        let paid_out = (settled.is_some() || !progress.parts.is_empty()).then_some("REFUND_SETTLED");
+        let disputed = self.open_disputes(name).next().map(|_| "PAYMENT_DISPUTED");
+        // A dispute comes before a settlement in the order of the refusals.
+        let first = if settled.is_some() {
+            disputed.or(paid_out)
+        } else {
+            paid_out.or(progress.refusal_while_in_flight()).or(disputed)
+        };
+        if let Some(reason) = first.filter(|_| !is_settlement) {
+            return refused(place, reason, vec![]);
         }
         let mut correction = CorrectionSeen {
             payment: name.clone(),
@@ -52,6 +63,9 @@ impl Ledger {
 
     /// Makes the refund due again, at the end of the list but with its age. Returns its amount.
     fn undo_settlement(&mut self, place: Place, name: &PaymentName) -> i64 {
+        if self.refunds[name].settled.as_ref().is_some_and(|(reference, _)| self.paid_links(name).contains(reference)) {
+            self.change_progress(name, Progress::leave_to_clerk);
+        }
         let refund = self.refunds.get_mut(name).expect("looked up by the caller");
         (refund.settled, refund.due.place) = (None, place);
         self.refunds_due.insert(place, name.clone());

@@ -1,7 +1,8 @@
 //! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
 use crate::history::{
-    OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, ReversalEffect, WriteAnswer, Written,
+    FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, ReversalEffect, WriteAnswer,
+    Written,
 };
 use crate::model::{Answer, LoggedCommand, order_text, series_text};
 
@@ -38,6 +39,8 @@ pub(crate) fn request(request: &Request) -> String {
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
             format!("set policy {version}: void within {void_window_ms} ms, {void_refund_percent} % back")
         }
+        Request::SetRefundPolicy(policy) => format!("set {policy:?}"),
+        Request::Refund { payment, step } => format!("for payment {}: {step:?}", name(payment)),
         Request::RedeemReceipt { order, stamping, .. } => match stamping.as_deref() {
             Some((_, series, number)) => {
                 format!("redeem the receipt of stamp {}/{number} of order {}", series_text(*series), order_text(*order))
@@ -134,6 +137,9 @@ pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
         WriteAnswer::Stamped { series, number, .. } => Answer::Stamped { series, number },
         WriteAnswer::RefundSettled => Answer::RefundSettled,
         WriteAnswer::PolicySet => Answer::PolicySet,
+        WriteAnswer::StepTaken => Answer::StepTaken,
+        WriteAnswer::Claimed { amount_idr } => Answer::Claimed { amount_idr },
+        WriteAnswer::TransferFailed(ref failed) => Answer::TransferFailed(failed.clone()),
         WriteAnswer::Reversed(ref reversed) => Answer::Reversed(reversed.clone()),
         WriteAnswer::ReversalNoticed(effect) => return reversal(effect),
         WriteAnswer::Redeemed { order, ref code } => return format!("receipt of order {} redeemed {code}", order_text(order)),
@@ -159,6 +165,14 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         Answer::Stamped { series, number } => format!("stamped with {}-{number}", series_text(*series)),
         Answer::RefundSettled => "refund settled".into(),
         Answer::PolicySet => "policy set".into(),
+        Answer::StepTaken => "step taken".into(),
+        Answer::Claimed { amount_idr } => format!("refund of {amount_idr} IDR claimed"),
+        Answer::TransferFailed(failed) => {
+            let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, .. } = failed.failure;
+            format!(
+                "transfer of {amount_idr} IDR failed: {made_due_idr} IDR due, of which {newly_owed_idr} IDR for void stamps"
+            )
+        }
         Answer::Reversed(reversed) => reversal(reversed.reversal.effect),
         Answer::Corrected(correction) => {
             let (amount_idr, stamps, loss_idr) = (correction.amount_idr, correction.stamps_voided, correction.loss_idr);

@@ -2,8 +2,10 @@
 
 use super::reply::{Answer, Reply, executed};
 use super::{LoggedCommand, order_text, series_text};
-use crate::history::{OrderId, PaymentDetails, PaymentName, Request, Text, wire};
+use crate::history::{OrderId, PaymentDetails, PaymentName, RefundStep, Request, Text, wire};
 use crate::proto::admin::ledger_event::Event;
+use crate::proto::admin::refund_command::RecordPayout;
+use crate::proto::admin::refund_command::record_payout::Amount;
 use crate::proto::{admin, v1};
 
 /// All events of a command, in order. A reversal or a correction is followed by the events of its
@@ -63,6 +65,14 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
             voided(*order, *refund_idr)
         }
         (_, Answer::Reversed(reversed)) => Event::PaymentReversed(wire::payment_reversed_message(reversed)),
+        (_, Answer::TransferFailed(failed)) => Event::TransferFailed(wire::transfer_failed_message(failed)),
+        (_, Answer::StepTaken | Answer::Claimed { .. }) => Event::RefundStep(wire::refund_command_message(request)?),
+        (Request::Refund { payment, step }, Answer::RefundSettled) => match &**step {
+            RefundStep::RecordPayout(RecordPayout { reference, amount: Some(Amount::AmountIdr(idr)), .. }) => {
+                settled(payment, *idr, &reference.as_str().into())
+            }
+            _ => return None,
+        },
         (_, Answer::Corrected(correction)) => Event::EntryCorrected(wire::correction_message(correction)),
         (Request::StampDocument { order, document }, Answer::Stamped { series, number }) => {
             Event::DocumentStamped(admin::DocumentStamped {

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use super::log::LoggedCommand;
 use super::recovery::{Recovery, SeriesRecovery};
+use super::refunds::Payouts;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
     CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason,
@@ -100,10 +101,12 @@ pub struct Payment {
     /// The part of the amount that was paid on top of the price.
     pub fee_idr: i64,
     pub aliases: Vec<PaymentId>,
-    /// Oldest first.
+    /// Oldest first, without those that were undone.
     pub reversals: Vec<ReversalSeen>,
     /// What the buyer has in valid stamps and returned money beyond the amount.
     pub lost_idr: i64,
+    /// The number of its method in [`Ledger::method`]. Millions of payments have one.
+    pub(crate) method: u32,
 }
 
 /// Refund due for one payment.
@@ -115,8 +118,19 @@ pub struct Refund {
     pub due: Settled,
     /// The settlement, with the transfer's reference.
     pub settled: Option<(Text, Settled)>,
-    /// What partial reversals paid of it, which is no longer part of `amount_idr`.
+    /// What was paid of it before, which is no longer part of `amount_idr`.
     pub returned_idr: i64,
+}
+
+impl Refund {
+    /// All that ever fell due.
+    pub(super) const fn total_idr(&self) -> i64 {
+        self.amount_idr + self.returned_idr
+    }
+
+    pub(super) const fn due_idr(&self) -> i64 {
+        if self.settled.is_some() { 0 } else { self.amount_idr }
+    }
 }
 
 /// The share that a void refunds, and the period in which a void is allowed.
@@ -156,6 +170,7 @@ pub struct Ledger {
     /// Log index of the latest restore, or 0.
     pub restored_at_index: u64,
     pub(super) recovery: Recovery,
+    pub(super) payouts: Payouts,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
     /// The lowest id in each block of `orders`.
@@ -193,7 +208,7 @@ impl Ledger {
     pub fn apply(&mut self, place: Place, proposed_at_ms: i64, command: &LoggedCommand) -> Reply {
         self.take_time(proposed_at_ms);
         match command {
-            LoggedCommand::Client(request) => self.execute(place, request),
+            LoggedCommand::Client(request) => self.with_approval(place, request, |ledger| ledger.execute(place, request)),
             LoggedCommand::ExpireOrders { limit } => executed(place, Answer::Expired { orders: self.expire(place, *limit) }),
             LoggedCommand::RecordRestore { .. } => self.record_restore(place),
             LoggedCommand::SkipSerials { series, floor } => self.skip_serials(place, *series, *floor),
@@ -235,6 +250,8 @@ impl Ledger {
             Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
                 self.set_policy(place, *version, *void_refund_percent, *void_window_ms)
             }
+            Request::SetRefundPolicy(policy) => self.set_refund_policy(place, *policy),
+            Request::Refund { payment, step } => self.take_refund_step(place, payment, step),
             Request::RedeemReceipt { .. } => unreachable!("the log holds what a receipt states"),
             Request::GetOrder { .. }
             | Request::GetPayment { .. }

@@ -15,7 +15,7 @@ use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRe
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
-    /// A write by a client or an operator.
+    /// A write by a client or an operator, or the leader's step of a payout.
     Client(Request),
     /// Proposed by the leader.
     ExpireOrders { limit: u32 },
@@ -301,6 +301,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
         }
         Command::Recovery(recovery) => return Some(LoggedCommand::Recovery(Box::new(recovery.command?))),
+        Command::Refund(refund) => wire::refund_command(refund)?,
         Command::OpenSeries(open) => wire::open_series(&open)?,
         // No drill rotates the serial key, stamps without naming an order, or shares the real
         // ledger's log with another drill. A live drill never sees the commands of real customers.

@@ -124,8 +124,9 @@ impl Ledger {
             Some(self.serials(id))
         };
         let (recorded, recorded_at_ms, aliases, reversals) = (place, self.now_ms, Vec::new(), Vec::new());
+        let (lost_idr, method) = (0, self.payouts.number_of_method(details.method.as_ref()));
         let payment =
-            Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr: 0 };
+            Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr, method };
         self.payments.insert(name.clone(), payment);
         let further = || details.exclusive_id.iter().chain(&details.other_ids);
         let implied = [&name.payment_id].into_iter().chain(further()).filter_map(|id| split(&name.gateway, id));
@@ -145,6 +146,7 @@ impl Ledger {
 
     /// Removes a payment and frees its ids.
     pub(super) fn remove_payment(&mut self, name: &PaymentName) {
+        self.payouts.forget(name);
         // The others must stay in the order of time.
         for id in self.payments.shift_remove(name).into_iter().flat_map(|payment| payment.aliases) {
             self.aliases.remove(&with_id(name, id));

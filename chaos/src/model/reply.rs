@@ -1,7 +1,9 @@
 //! Expected result of a command.
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text};
+use crate::history::{
+    CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text, TransferFailed,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
@@ -35,6 +37,12 @@ pub enum Answer {
     PolicySet,
     Reversed(Box<PaymentReversed>),
     Corrected(Box<CorrectionSeen>),
+    /// A step of a payout or a refund policy, whose command says all that happened.
+    StepTaken,
+    Claimed {
+        amount_idr: i64,
+    },
+    TransferFailed(Box<TransferFailed>),
     /// Oldest expiry first.
     Expired {
         orders: Vec<OrderId>,
@@ -70,6 +78,7 @@ coded_enum! {
         5 Voided { refund_idr }, 6 Stamped { series, number }, 7 RefundSettled, 8 PolicySet, 9 Expired { orders },
         10 Refused { reason, differs }, 11 RestoreRecorded, 12 SerialsSkipped { first_number, end_number },
         13 Reversed(reversed), 14 Corrected(correction), 15 OfOtherLedger, 16 Recovered { steps, is_surplus },
+        17 StepTaken, 18 Claimed { amount_idr }, 19 TransferFailed(failed),
     }
 }
 

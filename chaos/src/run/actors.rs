@@ -12,7 +12,7 @@ use crate::scenario::{Scenario, Share};
 use crate::traffic::auditor::Auditor;
 use crate::traffic::clerk::Clerk;
 use crate::traffic::prefill::Prefill;
-use crate::traffic::{Workload, operator};
+use crate::traffic::{Workload, incidents, operator};
 
 /// The actors that run alongside the buyers: the operator, the refund clerk, the auditor, and the
 /// client that retries prefilled requests.
@@ -41,8 +41,16 @@ impl BackgroundActors {
         let share = scenario.traffic.shares.settle_refund;
         let clerk = Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
-        let clerk =
-            tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await } });
+        // The model copies its ledger to judge an entry that lacks its approval, so that must be
+        // small. Automatic refunds have a policy of their own, and a restore could lose this one.
+        let has_approvals = scenario.refunds.is_none() && scenario.disaster.is_none() && scenario.traffic.prefill == 0;
+        let clerks_market = Arc::clone(market);
+        let clerk = tokio::spawn(async move {
+            if has_approvals {
+                incidents::enter_with_approval(&clerks_market).await?;
+            }
+            if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await }
+        });
         let retrier = tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
         let auditor = Auditor::new(market, scenario, seed, epoch_ms);
         let auditor = tokio::spawn(async move {

@@ -1,12 +1,17 @@
-//! The provider's refund clerk, which lists the refunds due, pays them out, and settles them.
+//! The provider's refund clerk, which lists the refunds due, claims them, pays them out, and
+//! settles them.
 //!
 //! A payout enters the provider's books, with its own reference, before the ledger learns of it. A
 //! payment in the books is never paid out again: if the ledger still shows it as due, the
 //! settlement is repeated with the same reference. The seed and the payment id decide which refunds
 //! the clerk handles, so that some stay due.
 //!
+//! Claims need feature level 2. So do the clerk's other steps for a few refunds: a rival's claim, a
+//! retry, and a payout that bounces and is made again.
+//!
 //! In a scenario with a disaster, the ledger is the clerk's only memory: once a settlement has its
-//! response, the clerk pays that refund again if a list offers it.
+//! response, the clerk pays that refund again if a list offers it. It claims nothing there, because
+//! a refused claim would hide a list that offers too much.
 
 use std::sync::Arc;
 
@@ -14,14 +19,15 @@ use futures_util::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::client::Transport;
 use crate::history::{
     HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record, RefundSeen,
-    Request, Text,
+    RefundStep, Request, Text,
 };
 use crate::limits;
+use crate::proto::admin::refund_command::Retry;
 use crate::scenario::Share;
 use crate::traffic::Workload;
+use crate::traffic::incidents::UNARY;
 use crate::traffic::restore::ClientRecords;
 use crate::traffic::retry::RetryableCall;
 use crate::util::hash::Map;
@@ -29,6 +35,20 @@ use crate::util::hash::Map;
 /// One refund in this many is first settled with a wrong amount. After the correct settlement it is
 /// repeated, once identically and once with another reference.
 const CONFLICT_ONE_IN: u32 = 50;
+/// One refund in this many is retried and claimed by a rival first, and another bounces.
+const MISHAP_ONE_IN: u32 = 10;
+/// The batch of every claim. A claim that arrives late is then the clerk's own.
+pub(super) const BATCH: &str = "drill";
+
+/// How far the clerk has come with a refund.
+#[derive(Clone)]
+enum Stage {
+    /// The deliberate wrong entries are made.
+    Unpaid,
+    /// With the amount and the reference.
+    Paid(i64, Text),
+    Bounced,
+}
 
 pub struct Clerk {
     market: Arc<Workload>,
@@ -36,14 +56,16 @@ pub struct Clerk {
     share: Share,
     /// The refunds that are first settled by mistake.
     wrong_share: Share,
-    /// The amount and the reference with which payments were refunded.
-    books: Mutex<Map<PaymentName, (i64, Text)>>,
+    books: Mutex<Map<PaymentName, Stage>>,
+    /// Refunds whose claim or settlement got no response. No list offers a claimed refund.
+    unfinished: Mutex<Map<PaymentName, RefundSeen>>,
 }
 
 impl Clerk {
     #[must_use]
     pub fn new(market: &Arc<Workload>, seed: u64, share: Share) -> Self {
-        Self { market: Arc::clone(market), seed, share, wrong_share: Share::default(), books: Mutex::default() }
+        let (wrong_share, books, unfinished) = Default::default();
+        Self { market: Arc::clone(market), seed, share, wrong_share, books, unfinished }
     }
 
     /// Settles this share of its refunds without a payout first, and corrects that.
@@ -66,8 +88,11 @@ impl Clerk {
         Ok(())
     }
 
-    /// Handles every page of refunds due once.
+    /// Handles what is unfinished, and every page of refunds due once.
     async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
+        let claims = self.market.records.is_none() && self.market.client.finds_refund_service().await;
+        let unfinished = std::mem::take(&mut *self.unfinished.lock());
+        self.settle_each(unfinished.into_values().collect(), claims).await?;
         let (mut page_token, mut after): (Text, Option<Place>) = ("".into(), None);
         while !*stop.borrow() {
             let list = Request::ListRefundsDue { page_size: limits::REFUND_PAGE, page_token, after };
@@ -76,15 +101,8 @@ impl Clerk {
             else {
                 return Ok(());
             };
-            after = refunds.last().map(|refund| refund.due);
-            // No operator lets a payout run go on with a list from a cluster that is gone.
-            let listed_before_disaster = self.is_before_disaster();
-            futures_util::stream::iter(refunds)
-                .take_while(|_| std::future::ready(self.is_before_disaster() == listed_before_disaster))
-                .map(|refund| self.settle_refund(refund))
-                .buffer_unordered(limits::SETTLEMENTS_IN_FLIGHT_MAX)
-                .fold(Ok(()), |all, one| async move { all.and(one) })
-                .await?;
+            after = refunds.last().map(|refund| refund.due).or(after);
+            self.settle_each(refunds, claims).await?;
             if next_page_token.is_empty() {
                 return Ok(());
             }
@@ -93,65 +111,125 @@ impl Clerk {
         Ok(())
     }
 
+    async fn settle_each(&self, refunds: Vec<RefundSeen>, claims: bool) -> Result<(), HistoryClosed> {
+        // No operator lets a payout run go on with a list from a cluster that is gone.
+        let listed_before_disaster = self.is_before_disaster();
+        futures_util::stream::iter(refunds)
+            .take_while(|_| std::future::ready(self.is_before_disaster() == listed_before_disaster))
+            .map(|refund| self.settle_refund(refund, claims))
+            .buffer_unordered(limits::SETTLEMENTS_IN_FLIGHT_MAX)
+            .fold(Ok(()), |all, one| async move { all.and(one) })
+            .await
+    }
+
     fn is_before_disaster(&self) -> bool {
         self.market.records.as_ref().is_none_or(ClientRecords::is_before_disaster)
     }
 
-    async fn settle_refund(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
-        let [drawn, drawn_again] = self.draw(&refund.payment);
-        if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(&refund.payment) {
+    async fn settle_refund(&self, refund: RefundSeen, claims: bool) -> Result<(), HistoryClosed> {
+        let (payment, amount_idr) = (&refund.payment, refund.amount_idr);
+        let [drawn, drawn_again] = draw(self.seed, payment);
+        if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(payment) {
             return Ok(());
         }
-        let paid = self.books.lock().get(&refund.payment).cloned();
-        let first = paid.is_none();
-        let (amount_idr, mut reference) = paid.unwrap_or_else(|| (refund.amount_idr, reference_of(&refund)));
-        let settle = |amount_idr, reference: &Text| Request::SettleRefund {
-            payment: refund.payment.clone(),
-            amount_idr,
-            reference: reference.clone(),
-        };
-        let is_on_purpose = drawn.is_multiple_of(CONFLICT_ONE_IN);
-        if first {
-            if is_on_purpose {
-                self.send(Purpose::Conflict, settle(refund.amount_idr + 1, &reference)).await?;
+        self.unfinished.lock().remove(payment);
+        let stage = self.books.lock().get(payment).cloned();
+        let (is_new, mut reference) = (stage.is_none(), reference_of(&refund));
+        match stage {
+            Some(Stage::Paid(amount_idr, reference)) => {
+                return self
+                    .settle(Purpose::Retry, &refund, settlement(payment, amount_idr, &reference), claims)
+                    .await
+                    .map(drop);
             }
-            if drawn_again % Share::WHOLE < self.wrong_share.ppm()
-                && let Some(entry) = self.market.enter_wrongly(settle(refund.amount_idr, &"never-paid".into())).await?
-            {
-                self.market.correct(&refund.payment, entry).await?;
-            }
-            if let Some(records) = &self.market.records {
-                reference = records.note_payout(&refund.payment, amount_idr, reference);
-            }
-            self.books.lock().insert(refund.payment.clone(), (amount_idr, reference.clone()));
-            pay_out(&self.market, &refund, &reference)?;
+            Some(Stage::Bounced) => reference.push_str("-again"),
+            Some(Stage::Unpaid) => {}
+            None => _ = self.books.lock().insert(payment.clone(), Stage::Unpaid),
         }
-        let purpose = if first { Purpose::Traffic } else { Purpose::Retry };
-        let outcome = self.send(purpose, settle(amount_idr, &reference)).await?;
-        if self.market.records.is_some() && outcome.is_some() {
-            self.books.lock().remove(&refund.payment);
+        let is_on_purpose = is_new && drawn.is_multiple_of(CONFLICT_ONE_IN);
+        let is_mistaken = is_new && drawn_again % Share::WHOLE < self.wrong_share.ppm();
+        // A wrong settlement that a node still held could succeed after a bounce. A retry would
+        // hand the refund to the leader, if that paid any.
+        let is_manual = refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
+        let mishap = (claims && is_new && is_manual && !is_on_purpose && !is_mistaken).then_some(drawn_again % MISHAP_ONE_IN);
+        if is_on_purpose {
+            self.send(Purpose::Conflict, settlement(payment, amount_idr + 1, &reference)).await?;
         }
-        if first && is_on_purpose {
-            self.send(Purpose::Duplicate, settle(refund.amount_idr, &reference)).await?;
-            self.send(Purpose::Conflict, settle(refund.amount_idr, &format!("{reference}-b").into())).await?;
+        if is_mistaken && let Some(entry) = self.market.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await? {
+            self.market.correct(payment, entry).await?;
         }
-        Ok(())
+        if claims && !self.claim(&refund, mishap == Some(0)).await? {
+            return Ok(());
+        }
+        if let Some(records) = &self.market.records {
+            reference = records.note_payout(payment, amount_idr, reference);
+        }
+        self.books.lock().insert(payment.clone(), Stage::Paid(amount_idr, reference.clone()));
+        pay_out(&self.market, &refund, &reference)?;
+        let is_settled = self.settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims).await?;
+        if is_on_purpose {
+            self.send(Purpose::Duplicate, settlement(payment, amount_idr, &reference)).await?;
+            self.send(Purpose::Conflict, settlement(payment, amount_idr, &format!("{reference}-b"))).await?;
+        }
+        if is_settled && mishap == Some(1) { self.bounce(&refund, reference).await } else { Ok(()) }
     }
 
-    fn draw(&self, payment: &PaymentName) -> [u32; 2] {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&self.seed.to_le_bytes()).update(payment.gateway.as_bytes()).update(payment.payment_id.as_bytes());
-        let hash = hasher.finalize();
-        let (words, _) = hash.as_bytes().as_chunks();
-        [words[0], words[1]].map(u32::from_le_bytes)
+    /// Returns whether the clerk may pay. A rival holds the refund first if it `is_contested`, and
+    /// tries again afterwards.
+    async fn claim(&self, refund: &RefundSeen, is_contested: bool) -> Result<bool, HistoryClosed> {
+        let step = |step| Request::refund_step(&refund.payment, step);
+        let [own, rival] = [BATCH, "rival"].map(|batch| step(RefundStep::Claim(batch.into())));
+        let retry = step(RefundStep::Retry(Retry {}));
+        if is_contested {
+            self.market.insist_twice(retry.clone()).await?;
+            self.market.insist_twice(rival.clone()).await?;
+            self.market.insist(Purpose::Conflict, own.clone(), UNARY).await?;
+            self.market.insist_twice(step(RefundStep::Unclaim("rival".into()))).await?;
+        }
+        let outcome = self.send(Purpose::Traffic, own).await?;
+        if outcome.is_none() {
+            self.unfinished.lock().insert(refund.payment.clone(), refund.clone());
+        }
+        let is_claimed = matches!(outcome, Some(Outcome::Written(_)));
+        if is_contested && is_claimed {
+            self.send(Purpose::Conflict, rival).await?;
+            self.send(Purpose::Conflict, retry).await?;
+        }
+        Ok(is_claimed)
+    }
+
+    /// Returns whether the ledger accepted the settlement.
+    async fn settle(
+        &self,
+        purpose: Purpose,
+        refund: &RefundSeen,
+        request: Request,
+        claims: bool,
+    ) -> Result<bool, HistoryClosed> {
+        let outcome = self.send(purpose, request).await?;
+        if outcome.is_none() && claims {
+            self.unfinished.lock().insert(refund.payment.clone(), refund.clone());
+        } else if outcome.is_some() && self.market.records.is_some() {
+            self.books.lock().remove(&refund.payment);
+        }
+        Ok(matches!(outcome, Some(Outcome::Written(_))))
+    }
+
+    /// The payout comes back, and a late repeat of its settlement must not hide that.
+    async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
+        book(&self.market, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
+        self.market
+            .insist_twice(Request::refund_step(&refund.payment, RefundStep::FailTransfer(reference.to_string())))
+            .await?;
+        self.books.lock().insert(refund.payment.clone(), Stage::Bounced);
+        self.send(Purpose::Duplicate, settlement(&refund.payment, refund.amount_idr, &reference)).await.map(drop)
     }
 
     async fn send(&self, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
         let session = self.market.provider.session();
         let intended_ns = self.market.client.recorder().now_ns();
-        let way = Transport::Unary { deadline_on_wire: false };
         let first_node = usize::try_from(session).unwrap_or_default();
-        self.market.until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
+        self.market.until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way: UNARY }).await
     }
 }
 
@@ -160,14 +238,26 @@ pub(super) fn reference_of(refund: &RefundSeen) -> Text {
     format!("back-{}", refund.payment.payment_id).into()
 }
 
+fn settlement(payment: &PaymentName, amount_idr: i64, reference: &str) -> Request {
+    Request::SettleRefund { payment: payment.clone(), amount_idr, reference: reference.into() }
+}
+
+/// Two numbers that depend only on the seed and the payment.
+pub(super) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&seed.to_le_bytes()).update(payment.gateway.as_bytes()).update(payment.payment_id.as_bytes());
+    let hash = hasher.finalize();
+    let (words, _) = hash.as_bytes().as_chunks();
+    [words[0], words[1]].map(u32::from_le_bytes)
+}
+
 /// Enters a payout in the provider's books.
 pub(super) fn pay_out(market: &Workload, refund: &RefundSeen, reference: &Text) -> Result<(), HistoryClosed> {
-    let recorder = market.client.recorder();
-    recorder.record(Record::Provider(ProviderEvent {
-        at_ns: recorder.now_ns(),
-        payment: refund.payment.clone(),
-        order: refund.order,
-        amount_idr: refund.amount_idr,
-        step: ProviderStep::PaidOut { reference: reference.clone() },
-    }))
+    book(market, refund, ProviderStep::PaidOut { reference: reference.clone() })
+}
+
+fn book(market: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<(), HistoryClosed> {
+    let (recorder, payment, order, amount_idr) =
+        (market.client.recorder(), refund.payment.clone(), refund.order, refund.amount_idr);
+    recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
 }

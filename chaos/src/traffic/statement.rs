@@ -54,6 +54,13 @@ impl Statement {
         }
     }
 
+    pub(super) fn note_undone(&self, charge: &Charge, reversal: &Reversal) {
+        if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
+            row.returned_idr -= reversal.amount_idr;
+            row.kind = row.kind.filter(|_| row.returned_idr > 0);
+        }
+    }
+
     pub(super) fn note_loss(&self, charge: &Charge) {
         self.lost.lock().push(charge.notice());
     }

@@ -5,6 +5,7 @@ mod mistakes;
 mod natural_id;
 mod revocations;
 mod sightings;
+mod transfers;
 
 pub use commit_progress::CommitProgress;
 pub use mistakes::Mistakes;
@@ -12,6 +13,7 @@ pub use natural_id::{Groups, NaturalId, groups};
 pub use revocations::revocations;
 pub(super) use sightings::IN_A_SCAN;
 pub use sightings::Sighting;
+pub(crate) use transfers::Transfers;
 
 use crate::checks::evidence::{Evidence, Scan, ScanRecords, Shard};
 use crate::history::OrderId;
@@ -28,6 +30,7 @@ pub struct Case<'a> {
     pub lot: &'a Shard,
     pub groups: Groups<'a>,
     pub mistakes: Mistakes<'a>,
+    pub(crate) transfers: Transfers<'a>,
     /// Orders with a reversal or a correction. Only these can have a void stamp without being void.
     pub revocable: Set<OrderId>,
     /// Every observation of a serial, sorted by series and number.
@@ -48,8 +51,20 @@ impl<'a> Case<'a> {
         let (groups, sightings) = (groups(&shard.ops), Vec::new());
         let revocable = revocations(&shard.ops).into_iter().map(|(order, _)| order).collect();
         let (mistakes, nothing) = (Mistakes::of(shard), ScanRecords::default());
-        let mut case =
-            Self { evidence, reach, log_is_short, codes, lot: shard, groups, mistakes, revocable, sightings, nothing };
+        let transfers = Transfers::of(shard, log_is_short);
+        let mut case = Self {
+            evidence,
+            reach,
+            log_is_short,
+            codes,
+            lot: shard,
+            groups,
+            mistakes,
+            transfers,
+            revocable,
+            sightings,
+            nothing,
+        };
         case.sightings = sightings::sightings(&case);
         case
     }

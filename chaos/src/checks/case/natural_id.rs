@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 
 use crate::checks::evidence::Op;
-use crate::history::{Digest, OrderId, PaymentName, Place, Purpose, Request, SeriesCode, Text};
+use crate::history::{Digest, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode, Text};
 use crate::util::hash::Map;
 
 /// The id that makes a write idempotent.
@@ -20,6 +20,8 @@ pub enum NaturalId<'a> {
     Reversal(&'a PaymentName, &'a Text),
     Correction(Place),
     SellerVoid(OrderId),
+    RefundPolicy(u32),
+    RefundStep(&'a PaymentName, &'a RefundStep),
     /// A wrong payment, whose correction frees its id for the true one.
     WrongPayment(&'a PaymentName),
     /// Likewise for a settlement.
@@ -27,7 +29,8 @@ pub enum NaturalId<'a> {
 }
 
 impl<'a> NaturalId<'a> {
-    /// Returns `None` for a read, and for a receipt, which repeats another write.
+    /// Returns `None` for a read, for a receipt, which repeats another write, and for a step that
+    /// only a node takes.
     #[must_use]
     pub fn of(request: &'a Request) -> Option<Self> {
         match request {
@@ -42,6 +45,8 @@ impl<'a> NaturalId<'a> {
             Request::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
             Request::SettleRefund { payment, .. } => Some(Self::Settlement(payment)),
             Request::SetPolicy { version, .. } => Some(Self::Policy(*version)),
+            Request::SetRefundPolicy(policy) => Some(Self::RefundPolicy(policy.version)),
+            Request::Refund { payment, step } => (!step.is_of_leader()).then_some(Self::RefundStep(payment, step)),
             Request::RedeemReceipt { .. }
             | Request::GetOrder { .. }
             | Request::GetPayment { .. }

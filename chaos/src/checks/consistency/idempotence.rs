@@ -4,7 +4,7 @@ use smallvec::SmallVec;
 
 use crate::checks::evidence::{CallSummary, Op};
 use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{Outcome, Place, Purpose, WriteAnswer, Written};
+use crate::history::{Outcome, Place, Purpose, Request, WriteAnswer, Written};
 use crate::model::describe;
 
 use crate::checks::case::NaturalId;
@@ -34,15 +34,41 @@ fn same_response(one: &Written, two: &Written) -> bool {
     one.receipt.place == two.receipt.place && one.answer == answer
 }
 
-/// The calls about each record. If a recovery has recorded a payment again, the responses that name
-/// an earlier entry of it are about another record.
+/// When a transfer fails, the money of another reversal may pay the refund in its place. That
+/// reversal keeps its position, and V11 checks the rest.
+fn is_revised(case: &Case, op: &Op, one: &Written, two: &Written) -> bool {
+    matches!(&op.invoke.request, Request::ReversePayment { payment, .. } if case.transfers.has_come_back(payment))
+        && one.receipt.place == two.receipt.place
+}
+
+/// What sets a record apart from others with its id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Undone<'a> {
+    /// The entry of a payment that a recovery has recorded again.
+    Entry(Place),
+    /// The reference of a settlement that bounced.
+    Settlement(&'a str),
+}
+
+/// The calls about each record. Those that name an entry which was undone are about another record.
+/// Steps that set a state have none, so V11 alone says what a repeat of one must get.
 fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, SmallVec<[&'a Op; 2]>)> {
-    let undone = |op: &Op| match &op.known()?.outcome {
-        Outcome::Written(written) => Some(written.receipt.place).filter(|place| case.lot.is_recorded_again(*place)),
+    let undone = |op: &'a Op| match (&op.invoke.request, &op.known()?.outcome) {
+        (Request::SettleRefund { payment, reference, .. }, _) if case.transfers.failed_at(payment, reference).is_some() => {
+            Some(Undone::Settlement(reference))
+        }
+        (_, Outcome::Written(written)) => {
+            Some(written.receipt.place).filter(|place| case.lot.is_recorded_again(*place)).map(Undone::Entry)
+        }
         _ => None,
     };
-    case.groups.iter().flat_map(move |(id, group)| {
-        let mut entries: SmallVec<[Option<Place>; 2]> = group.iter().map(|op| undone(op)).collect();
+    let has_record = |id: &NaturalId| match id {
+        NaturalId::RefundPolicy(_) => false,
+        NaturalId::RefundStep(_, step) => step.keeps_its_position(),
+        _ => true,
+    };
+    case.groups.iter().filter(move |(id, _)| has_record(id)).flat_map(move |(id, group)| {
+        let mut entries: SmallVec<[Option<Undone>; 2]> = group.iter().map(|op| undone(op)).collect();
         entries.sort_unstable();
         entries.dedup();
         entries.into_iter().map(move |entry| (id, group.iter().copied().filter(|op| undone(op) == entry).collect()))
@@ -63,7 +89,7 @@ pub fn same_id_same_response(case: &Case) -> Finding {
                 finding.violated(&[first_op.id(), op.id()], index, || {
                     "two different request bodies were accepted under one id".into()
                 });
-            } else if !same_response(first, written) {
+            } else if !same_response(first, written) && !is_revised(case, op, first, written) {
                 finding.violated(&[first_op.id(), op.id()], index, || {
                     // The descriptions omit only the printed codes.
                     let same_words = describe::written_answer(&first.answer) == describe::written_answer(&written.answer);
@@ -77,7 +103,7 @@ pub fn same_id_same_response(case: &Case) -> Finding {
                 });
             }
         }
-        never_refused_after_success(group, first_op, first, &mut finding);
+        never_refused_after_success(case, group, first_op, first, &mut finding);
         finding.checked += group.iter().filter(|op| is_refused_body(op, first_op)).count() as u64;
         // A late response belongs to the same call, so count calls, not responses.
         let originals = || writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id());
@@ -106,11 +132,22 @@ fn same_id_finding() -> Finding {
     Finding::of(Invariant::Idempotence)
 }
 
-/// Once a request has succeeded, a repeat must never be refused, whatever has happened since.
-fn never_refused_after_success(group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
+/// Once a request has succeeded, a repeat must never be refused, unless its transfer has failed.
+fn never_refused_after_success(case: &Case, group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
+    let failed_at = match &first_op.invoke.request {
+        Request::SettleRefund { payment, reference, .. } | Request::ReversePayment { payment, reference, .. } => {
+            case.transfers.failed_at(payment, reference)
+        }
+        _ => None,
+    };
+    let has_failed = |reason: &str, place: Place| reason == "TRANSFER_FAILED" && failed_at.is_some_and(|failed| failed < place);
     for op in group.iter().filter(|op| op.invoke.request == first_op.invoke.request) {
         let refused = op.answers.iter().find_map(|answer| match &answer.outcome {
-            Outcome::Refused { reason, place: Some(place), .. } if *place > first.receipt.place => Some((reason, place)),
+            Outcome::Refused { reason, place: Some(place), .. }
+                if *place > first.receipt.place && !has_failed(reason, *place) =>
+            {
+                Some((reason, place))
+            }
             _ => None,
         });
         if let Some((reason, place)) = refused {
@@ -146,14 +183,14 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                 continue;
             }
             finding.checked += 1;
-            if !same_response(first, written) {
+            if !same_response(first, written) && !is_revised(case, op, first, written) {
                 finding.violated(&[first_op.id(), op.id()], Some(written.receipt.place.log_index), || {
                     let (one, two) = (first.receipt.place, written.receipt.place);
                     format!("one notification took effect at {one} and again at {two}")
                 });
             }
         }
-        never_refused_after_success(group, first_op, first, &mut finding);
+        never_refused_after_success(case, group, first_op, first, &mut finding);
         // An accepted notification must be the command at its position in the committed log.
         for (op, written) in writes(group) {
             let log = &case.evidence.log;

@@ -99,8 +99,8 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                 }
                 Some(Command { reply, .. }) => {
                     // A repeated command in the log is a replay. Its response must name the
-                    // position of the first execution, not this one.
-                    let fault = if reply.replayed {
+                    // position of the first execution, not this one, unless the ledger keeps none.
+                    let fault = if reply.replayed && (first || reply.place != place) {
                         Some(format!(
                             "the response names {place} as the first execution, but that is a replay of {}",
                             reply.place

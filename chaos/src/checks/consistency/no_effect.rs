@@ -13,7 +13,7 @@ use crate::checks::case::CommitProgress;
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{Invoke, Outcome, Place, Purpose, Request};
+use crate::history::{Invoke, Outcome, Place, Purpose, RefundStep, Request};
 use crate::model::describe;
 
 /// The refusal reason for a notification that its gateway did not sign.
@@ -52,6 +52,12 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         if same().any(|op| !is_forged(&op) && is_cause(op, place, case.reach)) {
             continue;
         }
+        // A notification of a refund also describes its charge, which a restore may have lost.
+        let is_described = matches!(request, Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment))
+            && evidence.loss.as_ref().is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
+        if is_described || (same().next().is_none() && is_of_paying_provider(case, request)) {
+            continue;
+        }
         // A command at or below an index that some response reported was sent before that response,
         // so the history has its call. Above that index, a truncated history may lack the call.
         if evidence.lacks_calls || (evidence.history_is_cut && place.log_index > case.reach.end()) {
@@ -71,12 +77,39 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
     finding.doubt(unexplained, "commands in the log may come from calls that are missing from the history");
 }
 
+/// Whether the command may come from a notification about an automatic refund, or from a node's
+/// look at the provider's books. The history has no calls for these, and V30 checks their effects.
+fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
+    match request {
+        Request::ReversePayment { payment, .. } | Request::SettleRefund { payment, .. } => case.transfers.is_automatic(payment),
+        Request::Refund { payment, step } => {
+            matches!(**step, RefundStep::FailTransfer(_)) && case.transfers.is_automatic(payment)
+        }
+        _ => false,
+    }
+}
+
+/// Whether the ledger forgets where the request took effect, so that a replay names its own
+/// position.
+const fn is_placeless(request: &Request) -> bool {
+    match request {
+        Request::Refund { step, .. } => matches!(
+            **step,
+            RefundStep::Unclaim(_) | RefundStep::Retry(_) | RefundStep::Abandon(_) | RefundStep::OpenDispute(_)
+        ),
+        _ => matches!(request, Request::SetRefundPolicy(_)),
+    }
+}
+
 /// A node retries a call at the new leader after a leader change, so a call may be reported as a
 /// replay of itself.
 fn may_have_caused(op: &Op, place: Place, reach: &CommitProgress) -> bool {
     let in_time = || was_sent_before_commit(op, place, reach);
     match op.known().map(|answer| &answer.outcome) {
         None => in_time(),
+        Some(Outcome::Written(written)) if written.receipt.replayed && is_placeless(&op.invoke.request) => {
+            written.receipt.place > place && in_time()
+        }
         Some(Outcome::Written(written)) => written.receipt.place == place && (!written.receipt.replayed || in_time()),
         Some(_) => false,
     }
@@ -136,21 +169,40 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"],
         Request::OpenSeriesWithFloor { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "NEW_KEY_REQUIRED"],
         Request::PlaceOrder { .. } => &["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"],
-        Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED"],
+        Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED", "APPROVAL_REQUIRED"],
         Request::CancelOrder { .. } => &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"],
         Request::VoidOrder { .. } => {
             &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED", "RECOVERY_OPEN", "VOID_WINDOW_CLOSED"]
         }
         Request::VoidForSellerFault { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED"],
-        Request::ReversePayment { .. } => &["REVERSAL_REUSED", "PAYMENT_UNKNOWN", "REVERSAL_TOO_LARGE", "REVERSALS_FULL"],
-        Request::CorrectEntry { .. } => {
-            &["CORRECTION_REUSED", "PAYMENT_UNKNOWN", "ENTRY_UNKNOWN", "PAYMENT_REVERSED", "REFUND_SETTLED"]
+        Request::ReversePayment { .. } => {
+            &["REVERSAL_REUSED", "PAYMENT_UNKNOWN", "REVERSAL_TOO_LARGE", "REVERSALS_FULL", "TRANSFER_FAILED"]
         }
+        Request::CorrectEntry { .. } => &[
+            "CORRECTION_REUSED",
+            "PAYMENT_UNKNOWN",
+            "ENTRY_UNKNOWN",
+            "PAYMENT_REVERSED",
+            "REFUND_SETTLED",
+            "ATTEMPT_OPEN",
+            "REFUND_CLAIMED",
+            "PAYMENT_DISPUTED",
+            "APPROVAL_REQUIRED",
+        ],
         Request::StampDocument { .. } => {
             &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED", "NO_REPLACEMENT"]
         }
-        Request::SettleRefund { .. } => &["RECOVERY_OPEN", "REFUND_REUSED", "REFUND_UNKNOWN", "REFUND_AMOUNT_WRONG"],
-        Request::SetPolicy { .. } => &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"],
+        Request::SettleRefund { .. } => &[
+            "RECOVERY_OPEN",
+            "REFUND_REUSED",
+            "REFUND_UNKNOWN",
+            "REFUND_AMOUNT_WRONG",
+            "TRANSFER_FAILED",
+            "ATTEMPT_OPEN",
+            "APPROVAL_REQUIRED",
+        ],
+        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) => &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"],
+        Request::Refund { step, .. } => refusals_of_step(step),
         Request::RedeemReceipt { .. } => &["SERIES_UNKNOWN", "ORDER_UNKNOWN", "RECEIPT_CONFLICT"],
         Request::ListOrders(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
         Request::ListPayments(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
@@ -161,6 +213,19 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         | Request::ListRefundsDue { .. }
         | Request::ListOrders(_)
         | Request::ListPayments(_) => &[],
+    }
+}
+
+const fn refusals_of_step(step: &RefundStep) -> &'static [&'static str] {
+    match step {
+        RefundStep::Claim(_) => {
+            &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "RECOVERY_OPEN", "PAYMENT_DISPUTED"]
+        }
+        RefundStep::Unclaim(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN"],
+        RefundStep::Retry(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED"],
+        RefundStep::Abandon(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_STALE", "ATTEMPT_OPEN"],
+        RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_) => &["PAYMENT_UNKNOWN", "TRANSFERS_FULL"],
+        _ => &[],
     }
 }
 

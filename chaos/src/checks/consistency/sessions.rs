@@ -1,6 +1,6 @@
 //! V10: an order makes only valid state transitions, and a session never reads backwards.
 
-use crate::checks::case::IN_A_SCAN;
+use crate::checks::case::{IN_A_SCAN, Transfers};
 use crate::checks::evidence::{Listed, Loss, Op, Page};
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::{
@@ -61,7 +61,8 @@ fn observations(case: &Case) -> Vec<Observed> {
     let kept_through = case.evidence.loss.as_ref().map(Loss::kept_through);
     let placed_again = case.lot.steps.iter().filter_map(|step| step.request.placed_order()).collect();
     let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
-    let mut observations = Observations { seen: Vec::new(), kept_through, placed_again, with_surplus };
+    let mut observations =
+        Observations { seen: Vec::new(), kept_through, placed_again, with_surplus, transfers: &case.transfers };
     case.lot.ops.iter().for_each(|op| observations.see_call(op, &case.revocable));
     for Listed { op, index, shown } in &case.lot.listed {
         match shown {
@@ -77,8 +78,7 @@ fn observations(case: &Case) -> Vec<Observed> {
     observations.seen
 }
 
-#[derive(Default)]
-struct Observations {
+struct Observations<'a> {
     seen: Vec<Observed>,
     /// The last log index before a restore, if there was one.
     kept_through: Option<u64>,
@@ -86,9 +86,10 @@ struct Observations {
     placed_again: Set<OrderId>,
     /// Orders with a document that a receipt put back without a stamp, whatever their state.
     with_surplus: Set<OrderId>,
+    transfers: &'a Transfers<'a>,
 }
 
-impl Observations {
+impl Observations<'_> {
     fn see(&mut self, order: OrderId, place: Place, state: OrderState, op: u64) {
         self.seen.push(Observed { order, place, state, op });
     }
@@ -158,7 +159,8 @@ impl Observations {
     }
 
     fn see_refund(&mut self, seen: &RefundSeen, op: u64) {
-        if seen.reason.is_void() {
+        // A void adds to the refund of an undone reversal, which keeps its earlier position.
+        if seen.reason.is_void() && !self.transfers.has_undone_reversal(&seen.payment) {
             self.see(seen.order, seen.due, OrderState::Voided, op);
         }
     }
@@ -228,11 +230,13 @@ const fn after(log_index: u64) -> Place {
 mod tests {
     use super::*;
     use crate::checks::Evidence;
+    use crate::checks::evidence::Command;
     use crate::checks::fixtures::{
-        ORDER, OTHER_ORDER, at, call, order, pay, payment, place, read, refund, refused, run_check, shard_with, written,
+        ORDER, OTHER_ORDER, at, call, ledger, name, order, pay, payment, place, read, refund, refused, run_check, shard_with,
+        written,
     };
-    use crate::history::RefundReason;
-    use crate::history::{Consistency, OrderSeen};
+    use crate::history::{Consistency, OrderSeen, RefundReason, RefundStep, ReversalKind, ReversedAmount};
+    use crate::model::LoggedCommand;
 
     #[test]
     fn only_these_transitions_are_valid() {
@@ -322,6 +326,23 @@ mod tests {
                 "{state:?} at {index}"
             );
         }
+    }
+
+    #[test]
+    fn refund_dates_the_void_unless_a_reversal_was_undone() {
+        let violations = |amount_idr| {
+            let mut shard = shard_with(vec![seen(1, ORDER, 8, OrderState::Issued)]);
+            shard.listed = vec![Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) }];
+            let (payment, mut ledger) = (name("one"), ledger());
+            let (kind, amount) = (ReversalKind::Refund, ReversedAmount::Part(amount_idr));
+            let reverse = Request::ReversePayment { payment: payment.clone(), reference: "r".into(), kind, amount };
+            for request in [reverse, Request::refund_step(&payment, RefundStep::FailTransfer("r".into()))] {
+                let reply = ledger.apply(at(10), 100, &LoggedCommand::Client(request.clone()));
+                shard.commands.push(Command { place: at(10), request, reply });
+            }
+            run_check(&Evidence::default(), &shard, transitions_are_valid).violations
+        };
+        assert_eq!([violations(10_000), violations(i64::from(i32::MAX))], [0, 1], "the second reversal is refused");
     }
 
     #[test]

@@ -32,8 +32,9 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
         | Request::SettleRefund { payment, .. }
         | Request::ReversePayment { payment, .. }
         | Request::CorrectEntry { payment, .. }
+        | Request::Refund { payment, .. }
         | Request::GetPayment { payment, .. } => Some(Subject::Payment(payment)),
-        Request::SetPolicy { .. } | Request::GetPolicy => Some(Subject::Policy),
+        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) | Request::GetPolicy => Some(Subject::Policy),
         Request::VerifySerial { .. } | Request::ListRefundsDue { .. } | Request::ListOrders(_) | Request::ListPayments(_) => {
             None
         }
@@ -62,11 +63,16 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         // The outcome is revealed by the call's own late response, or by the response to a call
         // that was sent after this one was given up. That call must be a retry of the same request
         // or a linearizable read. A read cannot resolve a stamp, because an order does not show
-        // which documents its stamps are on, nor a correction, which no read shows.
+        // which documents its stamps are on, nor a correction, an approval or the refund
+        // policy, which none of the tool's reads shows.
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
         let needs_retry = matches!(
             op.invoke.request,
-            Request::StampDocument { .. } | Request::RedeemReceipt { .. } | Request::CorrectEntry { .. }
+            Request::StampDocument { .. }
+                | Request::RedeemReceipt { .. }
+                | Request::CorrectEntry { .. }
+                | Request::SetRefundPolicy(_)
+                | Request::Refund { .. }
         );
         let tells = |other: &Op| {
             let asked = &other.invoke.request;

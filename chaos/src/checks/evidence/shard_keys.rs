@@ -98,10 +98,12 @@ impl ShardKeys {
             Request::SettleRefund { payment, .. }
             | Request::ReversePayment { payment, .. }
             | Request::CorrectEntry { payment, .. }
+            | Request::Refund { payment, .. }
             | Request::GetPayment { payment, .. } => Some(self.of_payment(payment, None)),
             Request::OpenSeries { .. }
             | Request::OpenSeriesWithFloor { .. }
             | Request::SetPolicy { .. }
+            | Request::SetRefundPolicy(_)
             | Request::GetPolicy
             | Request::VerifySerial { .. }
             | Request::ListRefundsDue { .. }

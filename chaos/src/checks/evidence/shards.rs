@@ -9,7 +9,7 @@ use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
 use super::spill::{Loaded, Sorted};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
+use crate::history::{Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text};
 use crate::model::{Answer, Reply};
 use crate::util::hash::Map;
 
@@ -151,6 +151,9 @@ pub struct Shard {
     /// took. Several steps may share a position.
     pub(crate) receipts: Vec<Command>,
     pub(crate) steps: Vec<Command>,
+    /// The method that each call stated, by op. A node may derive one from a notification or a
+    /// statement, so the requests here have none and compare without it.
+    pub(crate) methods: Map<u64, Text>,
     pub expired: Map<OrderId, Expiry>,
     /// By node. Replicas with identical records share one entry.
     pub scans: Map<u16, ScanRecords>,
@@ -159,7 +162,7 @@ pub struct Shard {
 impl Shard {
     /// Keeps the allocations for the next shard.
     fn clear(&mut self) {
-        let Self { ops, listed, provider, commands, at, receipts, steps, expired, scans } = self;
+        let Self { ops, listed, provider, commands, at, receipts, steps, methods, expired, scans } = self;
         ops.clear();
         listed.clear();
         provider.clear();
@@ -167,6 +170,7 @@ impl Shard {
         at.clear();
         receipts.clear();
         steps.clear();
+        methods.clear();
         expired.clear();
         scans.values_mut().for_each(ScanRecords::clear);
     }
@@ -190,17 +194,26 @@ impl Shard {
 
     fn take(&mut self, piece: Piece, late: &mut Vec<(u32, Answered)>) {
         match piece {
-            Piece::Call(op) => self.ops.push(op),
+            Piece::Call(mut op) => {
+                self.methods.extend(op.invoke.request.take_method().map(|method| (op.id(), method)));
+                self.ops.push(op);
+            }
             Piece::Late(nth, answer) => late.push((nth, answer)),
             Piece::Listed(listed) => self.listed.push(listed),
             Piece::Provider(event) => self.provider.push(event),
-            Piece::Command(command) => self.commands.push(command),
+            Piece::Command(mut command) => {
+                command.request.take_method();
+                self.commands.push(command);
+            }
             Piece::Expired(order, expiry) => {
                 self.expired.insert(order, expiry);
             }
             Piece::Recovery(place, receipt, reply) => {
                 if let Answer::Recovered { steps, .. } = &reply.answer {
-                    let step = |(request, answer)| Command { place, request, reply: Reply { place, replayed: false, answer } };
+                    let step = |(mut request, answer): (Request, Answer)| {
+                        request.take_method();
+                        Command { place, request, reply: Reply { place, replayed: false, answer } }
+                    };
                     self.steps.extend(steps.iter().cloned().map(step));
                 }
                 self.receipts.extend(receipt.map(|request| Command { place, request, reply }));

@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 
 use crate::checks::evidence::{Op, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{Digest, OrderState, Outcome, PaymentOutcome, Place, Purpose, Request, WriteAnswer, Written};
+use crate::history::{
+    Digest, FailureSeen, OrderState, Outcome, PaymentOutcome, Place, Purpose, RefundStep, Request, Text, WriteAnswer, Written,
+    undone_reversals,
+};
 use crate::model::{order_text, series_text};
 
 fn finding() -> Finding {
@@ -41,7 +44,9 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                 if case.lot.is_recorded_again(place) && records.corrections.contains_key(&place) {
                     continue;
                 }
-                if let Some(lost) = find_loss(scan, records, op, written) {
+                if let Some(lost) =
+                    find_loss(scan, records, op, written).or_else(|| find_wrong_method(case, records, op, written))
+                {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         format!("node {node}: {lost}; the write was acknowledged at {place}")
                     });
@@ -127,9 +132,11 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
         (Request::SettleRefund { payment, amount_idr, reference }, _) => {
             let refund = records.refunds.get(payment);
             let settled = refund.and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
-            let kept = settled.is_some_and(|(amount, settled)| {
-                amount == *amount_idr && settled.place == place && settled.reference == *reference
-            });
+            let is_it = |amount, at, there: &Text| (amount, at, there) == (*amount_idr, place, reference);
+            let has_bounced = |it: &FailureSeen| it.place > place && is_it(it.amount_idr, place, &it.reference);
+            let kept = settled.is_some_and(|(amount, settled)| is_it(amount, settled.place, &settled.reference))
+                || refund.iter().flat_map(|it| it.parts()).any(|part| is_it(part.amount_idr, part.place, &part.reference))
+                || records.payments.get(payment).is_some_and(|seen| seen.failures.iter().any(has_bounced));
             (!kept).then(|| format!("the refund of payment {} is stored as {settled:?}", payment.payment_id))
         }
         (Request::SetPolicy { version, .. }, _) => {
@@ -140,13 +147,42 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
     }
 }
 
-/// Looks for an acknowledged reversal, correction or receipt.
+/// The first execution of a report gives the payment its method. Midtrans' notifications name a
+/// bank transfer, which a node keeps from feature level 2 on.
+fn find_wrong_method(case: &Case, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
+    let Request::RecordPayment { payment, .. } = &op.invoke.request else { return None };
+    let stored = records.payments.get(payment).filter(|seen| seen.recorded == written.receipt.place)?.method.as_deref();
+    let stated = case.lot.methods.get(&op.id()).map(Text::as_str);
+    let is_derived = matches!(written.answer, WriteAnswer::Noticed { .. }) && stored == Some("virtual_account");
+    (!written.receipt.replayed && stored != stated && !is_derived)
+        .then(|| format!("payment {} has the method {stored:?}, but was reported with {stated:?}", payment.payment_id))
+}
+
+/// Looks for an acknowledged reversal, dispute, failed transfer, correction or receipt. A claim, a
+/// retry and an approval may leave no trace, so only the model can say what is left of them.
 fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> Option<String> {
     match request {
         Request::ReversePayment { payment, reference, .. } => {
-            let mut reversals = records.payments.get(payment).into_iter().flat_map(|seen| &seen.reversals);
+            let mut reversals = records
+                .payments
+                .get(payment)
+                .into_iter()
+                .flat_map(|seen| seen.reversals.iter().chain(undone_reversals(&seen.failures)));
             let is_kept = reversals.any(|seen| seen.place == place && seen.reference == *reference);
             (!is_kept).then(|| format!("reversal {reference} of payment {} is missing", payment.payment_id))
+        }
+        Request::Refund { payment, step } => {
+            let (RefundStep::OpenDispute(reference) | RefundStep::FailTransfer(reference)) = &**step else { return None };
+            let is_kept = records.payments.get(payment).is_some_and(|seen| {
+                let failure = seen.failures.iter().find(|failure| failure.reference == **reference);
+                let mut others = seen.reversals.iter().map(|reversal| &reversal.reference).chain(&seen.open_disputes);
+                if step.keeps_its_position() {
+                    failure.is_some_and(|failure| failure.place == place)
+                } else {
+                    failure.is_some() || others.any(|other| *other == **reference)
+                }
+            });
+            (!is_kept).then(|| format!("{step:?} of payment {} is missing", payment.payment_id))
         }
         Request::CorrectEntry { entry, .. } => {
             let is_kept = records.corrections.get(entry).is_some_and(|seen| seen.place == place);

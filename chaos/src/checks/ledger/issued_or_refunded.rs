@@ -1,25 +1,26 @@
 //! V5: every payment has either issued stamps or a refund, never both, across all responses and
 //! scans.
 
-use super::reversals::money_is_given_once;
-use crate::checks::case::{IN_A_SCAN, Mistakes};
+use super::reversals::{fits_undone_reversal, money_is_given_once};
+use crate::checks::case::{IN_A_SCAN, Mistakes, Transfers};
 use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{
     OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason,
-    RefundSeen, Request, WriteAnswer, Written, withdrawn_idr,
+    RefundSeen, Request, SettlementSeen, WriteAnswer, Written, undone_reversals, withdrawn_idr,
 };
 use crate::model::order_text;
 use crate::util::hash::{Map, Set};
 
 /// A payment or a refund. Those that a wrong entry or a correction made have that position too,
-/// because they share the name with another record.
+/// because they share the name with another record. So has a refund that may fall due again.
 type Key<'a> = (&'a PaymentName, Option<Place>);
 
 /// Everything that was observed, each fact with the op that saw it first: the outcome and refund of
 /// each payment, and for each order its applied payment, its void and its use on a document.
 struct Observations<'a> {
     mistakes: &'a Mistakes<'a>,
+    transfers: &'a Transfers<'a>,
     revocable: &'a Set<OrderId>,
     outcomes: Map<Key<'a>, (PaymentOutcome, u64)>,
     applied: Map<OrderId, (&'a PaymentName, u64)>,
@@ -32,9 +33,9 @@ struct Observations<'a> {
 }
 
 impl<'a> Observations<'a> {
-    fn new(mistakes: &'a Mistakes<'a>, revocable: &'a Set<OrderId>) -> Self {
+    fn new(mistakes: &'a Mistakes<'a>, transfers: &'a Transfers<'a>, revocable: &'a Set<OrderId>) -> Self {
         let (outcomes, applied, refunds, voided, stamped, with_surplus) = Default::default();
-        Self { mistakes, revocable, outcomes, applied, refunds, voided, stamped, with_surplus }
+        Self { mistakes, transfers, revocable, outcomes, applied, refunds, voided, stamped, with_surplus }
     }
 
     fn payment_key(&self, name: &'a PaymentName, recorded: Place) -> Key<'a> {
@@ -42,7 +43,9 @@ impl<'a> Observations<'a> {
     }
 
     fn refund_key(&self, refund: &'a RefundSeen) -> Key<'a> {
-        let is_separate = self.mistakes.is_entry(refund.due) || self.mistakes.is_correction(refund.due);
+        let is_separate = self.mistakes.is_entry(refund.due)
+            || self.mistakes.is_correction(refund.due)
+            || self.transfers.has_come_back(&refund.payment);
         (&refund.payment, is_separate.then_some(refund.due))
     }
 
@@ -66,32 +69,37 @@ impl<'a> Observations<'a> {
         }
     }
 
-    /// A refund keeps its amount, reason and position, and is settled once.
+    /// A refund keeps its amount, reason and position, and is settled once. Only an undone reversal
+    /// lets the amount and the reason change, and only a failure the settlement.
     fn see_refund(&mut self, finding: &mut Finding, shown: &'a RefundSeen, op: u64) {
         finding.checked += 1;
         let id = &shown.payment.payment_id;
         let key = self.refund_key(shown);
         let first = *self.refunds.entry(key).or_insert((shown, op));
         let owed = |refund: &RefundSeen| (refund.total_idr(), refund.reason, refund.due);
-        if owed(first.0) != owed(shown) {
+        let may_grow = self.transfers.has_undone_reversal(&shown.payment);
+        if owed(first.0) != owed(shown) && !may_grow {
             finding.violated(&op_ids([first.1, op]), None, || {
                 format!("the refund due for payment {id} was reported both as {:?} and as {:?}", owed(first.0), owed(shown))
             });
         }
+        let stands = |it: &SettlementSeen| self.transfers.failed_at(&shown.payment, &it.reference).is_none();
         match (&first.0.settled, &shown.settled) {
-            (Some(one), Some(two)) if one != two => finding.violated(&op_ids([first.1, op]), None, || {
-                format!(
-                    "the refund of payment {id} was reported as settled with two references, {} and {}",
-                    one.reference, two.reference
-                )
-            }),
+            (Some(one), Some(two)) if one != two && stands(one) && stands(two) => {
+                finding.violated(&op_ids([first.1, op]), None, || {
+                    format!(
+                        "the refund of payment {id} was reported as settled with two references, {} and {}",
+                        one.reference, two.reference
+                    )
+                })
+            }
             // Keep the observation that has the settlement.
             (None, Some(_)) => {
                 self.refunds.insert(key, (shown, op));
             }
             _ => {}
         }
-        if shown.reason.is_void() {
+        if shown.reason.is_void() && !may_grow {
             self.voided.entry(shown.order).or_insert((shown.due.log_index, op));
         }
     }
@@ -162,7 +170,9 @@ impl<'a> Observations<'a> {
         for ((payment, _), (refund, op)) in &self.refunds {
             let Some((outcome, other)) = self.outcomes.get(&self.payment_key(payment, refund.due)) else { continue };
             finding.checked += 1;
-            if !RefundReason::of(*outcome).map_or(refund.reason.is_void(), |reason| reason == refund.reason) {
+            let is_for_reversal = refund.reason == RefundReason::ReversalUndone && self.transfers.has_undone_reversal(payment);
+            if !RefundReason::of(*outcome).map_or(refund.reason.is_void() || is_for_reversal, |reason| reason == refund.reason)
+            {
                 finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
                         "payment {} was reported as {outcome:?}, but its refund has the reason {:?}",
@@ -217,7 +227,8 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let (outcomes, applied) = (case.lot.map(), case.lot.map());
     let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
-    let mut seen = Observations { outcomes, applied, with_surplus, ..Observations::new(&case.mistakes, &case.revocable) };
+    let mut seen =
+        Observations { outcomes, applied, with_surplus, ..Observations::new(&case.mistakes, &case.transfers, &case.revocable) };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {
@@ -282,6 +293,9 @@ fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecord
         let refund = records.refunds.get(&payment.payment);
         let state = records.orders.get(&payment.order).map(|order| order.state);
         let fits = match (payment.outcome, refund) {
+            (PaymentOutcome::Applied, _) if undone_reversals(&payment.failures).next().is_some() => {
+                records.orders.get(&payment.order).is_some_and(|order| fits_undone_reversal(payment, order, refund))
+            }
             (PaymentOutcome::Applied, None) => {
                 state == Some(OrderState::Issued)
                     || (state == Some(OrderState::Voided) && withdrawn_idr(&payment.reversals) > 0)

@@ -3,7 +3,9 @@
 use super::reversals::given_idr;
 use crate::checks::evidence::ScanRecords;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, wire, withdrawn_idr};
+use crate::history::{
+    CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, undone_reversals, wire, withdrawn_idr,
+};
 use crate::util::hash::Map;
 
 /// The sums over the records of each scan, by node. The policy version is not included.
@@ -58,6 +60,8 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         finding.checked += 1;
         let mut counted = sums.0.get(&scan.kept_as).copied().unwrap_or_default();
         counted.policy_version = scan.policies.iter().map(|policy| policy.version).max().unwrap_or(0);
+        // No record shows a settlement whose refund fell due again, so that count is the log's.
+        counted.refunds_settled += replay.reopened.get(&scan.header.applied_index).unwrap_or(&0);
         let kept = scan.header.totals.as_ref().map(wire::totals);
         if kept != Some(counted) {
             let index = Some(scan.header.applied_index);
@@ -79,7 +83,7 @@ fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &Pay
     add(&mut totals.received_idr, payment.amount_idr);
     add(&mut totals.reversed_idr, withdrawn_idr(&payment.reversals));
     add(&mut totals.lost_idr, payment.lost_idr);
-    totals.reversals += payment.reversals.len() as u64;
+    totals.reversals += (payment.reversals.len() + undone_reversals(&payment.failures).count()) as u64;
     if payment.outcome != PaymentOutcome::Applied {
         totals.payments_refund_due += 1;
         return;

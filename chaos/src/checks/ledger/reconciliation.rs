@@ -2,8 +2,9 @@
 //!
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
-//! and none is paid out twice. After a restore, a payment or a refund of the lost history may be
-//! missing, unless a recovery was finished. `returns` compares the fees and the reversals.
+//! and none is paid out twice. A payout that bounced does not count. After a restore, a payment or
+//! a refund of the lost history may be missing, unless a recovery was finished. `returns` compares
+//! the fees, the reversals and the failed transfers, and V30 the refunds that the nodes paid.
 
 use std::cell::LazyCell;
 
@@ -12,7 +13,7 @@ use smallvec::SmallVec;
 use crate::checks::case::NaturalId;
 use crate::checks::evidence::Op;
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, Request, Text};
+use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, RefundSeen, Request, Text};
 use crate::util::hash::{Map, Set};
 
 #[must_use]
@@ -108,7 +109,9 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
     let mut paid_out = PaidOut::default();
     for event in &case.lot.provider {
         let ProviderStep::PaidOut { reference } = &event.step else { continue };
-        if super::returns::is_reversal(case, &event.payment, reference) {
+        if super::returns::is_reversal(case, &event.payment, reference)
+            || case.transfers.has_failed_at_provider(&event.payment, reference)
+        {
             continue;
         }
         if paid_out.insert(&event.payment, (reference, event.amount_idr)).is_some() {
@@ -141,8 +144,15 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             if is_behind && !is_settled {
                 continue;
             }
+            // More has fallen due since.
+            let mut parts = records.refunds.get(*name).into_iter().flat_map(RefundSeen::parts);
+            if parts.any(|part| (&part.reference, part.amount_idr) == (*reference, *amount_idr)) {
+                continue;
+            }
             let calls = case.groups.get(&NaturalId::Settlement(name)).map_or(&[][..], SmallVec::as_slice);
-            let accepted: Vec<u64> = calls.iter().filter(|op| op.accepted_at().is_some()).map(|op| op.id()).collect();
+            let has_bounced = |op: &Op| matches!(&op.invoke.request, Request::SettleRefund { reference, .. } if case.transfers.failed_at(name, reference).is_some());
+            let accepted: Vec<u64> =
+                calls.iter().filter(|op| op.accepted_at().is_some() && !has_bounced(op)).map(|op| op.id()).collect();
             match records.refunds.get(*name) {
                 None => finding.violated(&accepted, index, || {
                     format!("node {node}: {amount_idr} was paid out for payment {id}, which has no refund due")
@@ -178,12 +188,26 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
 fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
     for (node, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
-        for (name, refund) in records.refunds.iter().filter(|(name, _)| !paid_out.contains_key(*name)) {
+        let is_unpaid = |name: &PaymentName| !paid_out.contains_key(name) && !case.transfers.is_automatic(name);
+        for (name, refund) in records.refunds.iter().filter(|(name, _)| is_unpaid(name)) {
             finding.checked += 1;
+            if let Some(part) = refund.parts().first() {
+                finding.violated(&[], index, || {
+                    format!(
+                        "node {node}: a part of the refund of payment {} is settled as {}, but was never paid out",
+                        name.payment_id, part.reference
+                    )
+                });
+            }
             let Some(settled) = &refund.settled else { continue };
             // The gateway paid it, which the comparison of the reversals confirms.
             let mut reversals = records.payments.get(name).into_iter().flat_map(|payment| &payment.reversals);
             if reversals.any(|reversal| reversal.place == settled.place && reversal.effect.amount_idr >= refund.amount_idr) {
+                continue;
+            }
+            // V1 covers a report of the failure that was accepted.
+            if case.transfers.has_failed_at_provider(name, &settled.reference) {
+                finding.mark_inconclusive("payouts that bounced are still settled in the ledger");
                 continue;
             }
             if case.evidence.history_is_cut || case.mistakes.is_left_uncorrected(settled.place) {

@@ -1,8 +1,9 @@
-//! Part of V7: each payment has the fee that the provider added, and the reversals that it made.
+//! Part of V7: each payment has the fee that the provider added, and the reversals that it made and
+//! that have not failed.
 
 use crate::checks::case::NaturalId;
 use crate::checks::{Case, Finding};
-use crate::history::{PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text};
+use crate::history::{PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text, undone_reversals};
 use crate::util::hash::Map;
 
 /// What the provider's books say about one charge.
@@ -38,9 +39,10 @@ pub(super) fn fees_and_reversals_agree(case: &Case, finding: &mut Finding) {
     for (node, scan, records) in case.scans() {
         for (name, seen) in &records.payments {
             let booked = books.get(name).unwrap_or(&nothing);
-            finding.checked += booked.returns.len() as u64;
+            finding.checked += (booked.returns.len() + seen.failures.len()) as u64;
             match difference(case, booked, seen, scan.header.applied_index) {
-                Ok(untold) => finding.doubt(untold, "reversals are not in the ledger, and no report of them was accepted"),
+                Ok(untold) => finding
+                    .doubt(untold, "reversals or their failures are not in the ledger, and no report of them was accepted"),
                 Err(_) if case.evidence.history_is_cut => {
                     finding.doubt(1, "payments differ from the provider's records, which are incomplete")
                 }
@@ -58,13 +60,24 @@ fn difference(case: &Case, booked: &Booked, seen: &PaymentSeen, applied_index: u
     if seen.fee_idr != booked.fee_idr {
         return Err(format!("was charged with a fee of {}, but recorded with {}", booked.fee_idr, seen.fee_idr));
     }
+    if case.transfers.is_automatic(&seen.payment) {
+        return Ok(0);
+    }
+    let has_failed = |reference: &Text| case.transfers.has_failed_at_provider(&seen.payment, reference);
+    if let Some(invented) = seen.failures.iter().find(|failure| !has_failed(&failure.reference)) {
+        return Err(format!("has the failed transfer {} in the ledger, but not at the gateway", invented.reference));
+    }
+    let is_undone = |reference: &Text| undone_reversals(&seen.failures).any(|undone| undone.reference == *reference);
+    let returns: Vec<_> = booked.returns.iter().filter(|(reference, ..)| !is_undone(reference)).copied().collect();
+    // V1 covers a report of the failure that was accepted.
+    let untold_failures = seen.reversals.iter().filter(|one| has_failed(&one.reference)).count();
     let recorded: Vec<_> = seen.reversals.iter().map(|one| (&one.reference, one.effect.kind, one.effect.amount_idr)).collect();
     let was_accepted = |(reference, ..): &(&Text, ReversalKind, i64)| {
         let id = NaturalId::Reversal(&seen.payment, reference);
         case.groups.get(&id).into_iter().flatten().any(|op| op.accepted_at().is_some_and(|index| index <= applied_index))
     };
-    match booked.returns.strip_prefix(recorded.as_slice()) {
-        Some(missing) if !missing.iter().any(was_accepted) => Ok(missing.len() as u64),
-        _ => Err(format!("had the reversals {:?} at the gateway, but has {recorded:?} in the ledger", booked.returns)),
+    match returns.strip_prefix(recorded.as_slice()) {
+        Some(missing) if !missing.iter().any(was_accepted) => Ok((missing.len() + untold_failures) as u64),
+        _ => Err(format!("had the reversals {returns:?} at the gateway, but has {recorded:?} in the ledger")),
     }
 }

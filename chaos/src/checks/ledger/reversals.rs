@@ -4,7 +4,9 @@
 
 use crate::checks::Finding;
 use crate::checks::evidence::ScanRecords;
-use crate::history::{OrderSeen, PaymentOutcome, PaymentSeen, RefundSeen, withdrawn_idr};
+use crate::history::{
+    OrderSeen, OrderState, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, undone_reversals, withdrawn_idr,
+};
 
 /// The order that this payment issued.
 fn issued_by<'a>(records: &'a ScanRecords, payment: &PaymentSeen) -> Option<&'a OrderSeen> {
@@ -34,13 +36,37 @@ pub(super) fn money_is_given_once(finding: &mut Finding, node: u16, records: &Sc
     }
 }
 
+/// Stamps stay void when their reversal is undone. The buyer then has or is owed their money, and
+/// is owed nothing that would be a loss.
+pub(super) fn fits_undone_reversal(payment: &PaymentSeen, order: &OrderSeen, refund: Option<&RefundSeen>) -> bool {
+    let total_idr = refund.map_or(0, RefundSeen::total_idr);
+    let back_idr = total_idr.wrapping_add(withdrawn_idr(&payment.reversals));
+    let for_stamps_idr = payment.failures.iter().map(|failure| failure.newly_owed_idr).fold(0, i64::wrapping_add);
+    let fits_its_reason = match refund.map(|refund| refund.reason) {
+        None | Some(RefundReason::ReversalUndone) => total_idr == for_stamps_idr,
+        Some(RefundReason::Void) => order.state == OrderState::Voided,
+        Some(RefundReason::SellerFault) => order.state == OrderState::Voided && back_idr >= payment.amount_idr,
+        Some(_) => false,
+    };
+    let is_due = refund.is_some_and(|refund| refund.settled.is_none());
+    fits_its_reason
+        && back_idr >= order.face_value_idr().wrapping_mul(order.revoked.into())
+        && !(is_due && back_idr.wrapping_add(order.valid_value_idr()) > payment.amount_idr)
+}
+
 fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
     let price_idr = payment.amount_idr.wrapping_sub(payment.fee_idr);
     if price_idr != order.amount_idr {
         return Some(format!("without its fee it is {price_idr}, but it issued stamps for {}", order.amount_idr));
     }
     let paid_for = withdrawn_idr(&payment.reversals) / order.face_value_idr().max(1);
-    let expected = paid_for.min(order.quantity.saturating_sub(order.stamped).into());
+    let mut expected = paid_for.min(order.quantity.saturating_sub(order.stamped).into());
+    if undone_reversals(&payment.failures).next().is_some() {
+        // What an undone reversal voided stays void.
+        let all = payment.reversals.iter().chain(undone_reversals(&payment.failures));
+        let voided: i64 = all.map(|reversal| i64::from(reversal.effect.stamps_voided)).sum();
+        expected = expected.max(voided);
+    }
     // A void of the whole order may come before the reversals.
     let is_void_anyway = order.valid_stamps() == 0 && i64::from(order.revoked) <= expected;
     (i64::from(order.revoked) != expected && !is_void_anyway)
@@ -50,13 +76,31 @@ fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
 /// Money that goes back while a refund is due pays that refund, so that it is not owed twice.
 fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {
     let refund = records.refunds.get(&payment.payment)?;
+    let by_hand_idr = refund.parts().iter().map(|part| part.amount_idr).fold(0, i64::wrapping_add);
+    if payment.failures.iter().any(|failure| failure.amount_idr > 0) {
+        return revised_refund_fault(payment, refund, by_hand_idr);
+    }
     // Not the refund's own position, which the correction of a settlement moves.
     let due = issued_by(records, payment).map_or(Some(payment.recorded), |order| order.settled)?;
     let is_while_due = |place| place > due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
     let while_due = payment.reversals.iter().filter(|reversal| is_while_due(reversal.place));
-    let returned_idr = while_due.map(|reversal| reversal.effect.amount_idr).fold(0, i64::wrapping_add);
+    let returned_idr = while_due.map(|reversal| reversal.effect.amount_idr).fold(by_hand_idr, i64::wrapping_add);
     (returned_idr != refund.returned_idr)
         .then(|| format!("{returned_idr} went back while its refund was due, but the refund fell by {}", refund.returned_idr))
+}
+
+/// After a failure, what counts as paid is what the remaining transfers paid. A settlement and a
+/// later reversal may be one payout, so their sum is only a bound.
+fn revised_refund_fault(payment: &PaymentSeen, refund: &RefundSeen, by_hand_idr: i64) -> Option<String> {
+    let by_reversals_idr = payment.reversals.iter().map(|reversal| reversal.effect.refund_part_idr).fold(0, i64::wrapping_add);
+    let paid_idr = if refund.settled.is_some() { refund.total_idr() } else { refund.returned_idr };
+    let is_failed = |reference: &str| payment.failures.iter().any(|failure| failure.reference == reference);
+    if let Some(settled) = refund.settled.as_ref().filter(|settled| is_failed(&settled.reference)) {
+        return Some(format!("its refund is settled as {}, which has failed", settled.reference));
+    }
+    let left_idr = by_reversals_idr.wrapping_add(by_hand_idr);
+    (paid_idr < by_reversals_idr.max(by_hand_idr) || refund.returned_idr > left_idr)
+        .then(|| format!("its remaining transfers paid {left_idr} of its refund, but that fell by {}", refund.returned_idr))
 }
 
 fn loss_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {

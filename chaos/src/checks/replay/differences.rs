@@ -2,7 +2,7 @@
 
 use crate::history::{OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer};
 use crate::model::describe;
-use crate::model::{Answer, Order, Payment, Policy, Refund};
+use crate::model::{Answer, Ledger, Order, Payment, Policy, Refund};
 
 /// The first field in which the observed order differs from the model's.
 #[must_use]
@@ -66,6 +66,36 @@ pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) 
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
+/// Like [`payment_difference`], with the method, the disputes and the failed transfers.
+pub(super) fn whole_payment_difference(ledger: &Ledger, model: &Payment, seen: &PaymentSeen) -> Option<&'static str> {
+    let name = &seen.payment;
+    let fields = [
+        ("method", ledger.method(model.method) == seen.method.as_ref()),
+        ("open_disputes", ledger.open_disputes(name).eq(&seen.open_disputes)),
+        ("failed_transfers", ledger.failures(name) == seen.failures),
+        ("paid_links", ledger.paid_links(name) == seen.paid_links),
+    ];
+    payment_difference(name, model, seen).or_else(|| fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name))
+}
+
+/// Like [`refund_difference`], with the payout. The ledger must have a refund for `name`.
+pub(super) fn whole_refund_difference(ledger: &Ledger, name: &PaymentName, seen: &RefundSeen) -> Option<&'static str> {
+    refund_difference(name, &ledger.refunds[name], seen).or_else(|| {
+        let Some(seen) = &seen.payout else { return (!ledger.is_payout_untouched(name)).then_some("state") };
+        let model = ledger.payout_of(name);
+        let fields = [
+            ("attempt", model.attempt == seen.attempt),
+            ("claim", model.claim == seen.claim),
+            ("parts", model.parts == seen.parts),
+            ("method", model.method == seen.method),
+            ("state", model.state == seen.state),
+            ("payer", model.payer == seen.payer),
+            ("obstacle", model.obstacle == seen.obstacle),
+        ];
+        fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
+    })
+}
+
 /// Like [`order_difference`], for a policy.
 #[must_use]
 pub fn policy_difference(version: u32, model: &Policy, seen: &PolicySeen) -> Option<&'static str> {
@@ -90,7 +120,10 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
             (Answer::SeriesOpened, WriteAnswer::SeriesOpened)
             | (Answer::Cancelled, WriteAnswer::Cancelled)
             | (Answer::RefundSettled, WriteAnswer::RefundSettled)
+            | (Answer::StepTaken | Answer::Claimed { .. }, WriteAnswer::StepTaken)
             | (Answer::PolicySet, WriteAnswer::PolicySet) => true,
+            (Answer::Claimed { amount_idr }, WriteAnswer::Claimed { amount_idr: seen }) => amount_idr == seen,
+            (Answer::TransferFailed(failed), WriteAnswer::TransferFailed(seen)) => failed == seen,
             (Answer::Voided { refund_idr }, WriteAnswer::Voided { refund_idr: seen }) => refund_idr == seen,
             // V3 checks the printed code.
             (Answer::Stamped { series, number }, WriteAnswer::Stamped { series: code, number: seen, .. }) => {

@@ -5,7 +5,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use indexmap::map::Slice;
 
-use super::differences::{order_difference, payment_difference, refund_difference};
+use super::differences::{order_difference, whole_payment_difference, whole_refund_difference};
 use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period, withdrawn_idr};
 use crate::model::{Ledger, Order, Payment, Refund, order_text};
 
@@ -60,10 +60,10 @@ pub(crate) fn shown_payment_difference(ledger: &Ledger, seen: &PaymentSeen) -> O
     let name = &seen.payment;
     let owed = match (ledger.refunds.get(name), &seen.refund) {
         (None, None) => None,
-        (Some(model), Some(seen)) => refund_difference(name, model, seen),
+        (Some(_), Some(seen)) => whole_refund_difference(ledger, name, seen),
         _ => Some("the presence of a refund"),
     };
-    payment_difference(name, &ledger.payments[name], seen).or(owed)
+    whole_payment_difference(ledger, &ledger.payments[name], seen).or(owed)
 }
 
 fn state(payment: &Payment, refund: Option<&Refund>) -> PaymentState {

@@ -8,6 +8,7 @@ pub mod differences;
 pub(super) mod lists;
 pub(super) mod reads;
 pub(super) mod records;
+mod refund_pages;
 mod watch_stream;
 
 use std::collections::BTreeSet;
@@ -15,6 +16,7 @@ use std::io;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use self::refund_pages::RefundPages;
 use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::checks::evidence::reads::ReadAt;
@@ -34,6 +36,9 @@ const QUEUED_BATCHES_MAX: usize = 128;
 pub struct Replay {
     /// The totals after each entry that a sample or a scan names.
     totals: Map<u64, LedgerTotals>,
+    /// At each scan's index, how often a settled refund had fallen due again without a correction.
+    pub(crate) reopened: Map<u64, u64>,
+    pages: RefundPages,
     /// The first log index at which the replayed totals do not balance.
     pub unbalanced_at: Option<u64>,
     /// The comparison of the scans with the model, which is part of V1.
@@ -161,6 +166,7 @@ impl Replay {
                 replay.totals.insert(log_index, ledger.totals);
             }
             if scanned.contains(&log_index) {
+                replay.reopened.insert(log_index, ledger.reopened_refunds());
                 for (node, scan) in evidence.distinct_scans().filter(|(_, scan)| scan.header.applied_index == log_index) {
                     replay.records.merge(records::compare(&ledger, node, &scan.header, scans, links));
                 }
@@ -189,7 +195,8 @@ impl Replay {
 
     fn check_read(&mut self, ledger: &Ledger, read: &ReadAt, codes: &SerialCodes) {
         self.reads_checked += 1;
-        if let Some(fault) = reads::mismatch(ledger, &read.request, &read.read, codes) {
+        let resumed = self.pages.resume(ledger, read);
+        if let Some(fault) = reads::mismatch(ledger, resumed.as_ref().unwrap_or(&read.request), &read.read, codes) {
             self.read_faults.push((read.op, read.index, fault));
             self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
         }

@@ -1,6 +1,8 @@
 //! Comparison of a read's response with the model at the read's log index.
 
-use super::differences::{order_difference, policy_difference, refund_difference};
+use std::ops::Bound::{Excluded, Unbounded};
+
+use super::differences::{order_difference, policy_difference, whole_refund_difference};
 use super::lists;
 use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request, SeriesCode};
 use crate::model::serial_code::SerialCodes;
@@ -142,7 +144,8 @@ fn holding(order: &Order, code: SeriesCode, number: u64) -> Option<(&Order, &Iss
     (order.series == code).then_some((order, issued, usize::try_from(at).ok()?))
 }
 
-/// A page has the refunds due after `after`, oldest first, and says whether more follow.
+/// A page has the refunds to pay by hand after `after`, oldest first, and says whether more follow.
+/// It may end early among refunds that it passes over.
 fn refund_page_mismatch(
     ledger: &Ledger,
     page_size: u32,
@@ -155,17 +158,21 @@ fn refund_page_mismatch(
             .first()
             .map(|seen| format!("the refund of payment {} is held, but was listed", seen.payment.payment_id));
     }
-    let behind = |place: &Place| after.is_none_or(|after| *place > after);
-    let mut due = ledger.refunds_due.iter().filter(|(place, _)| behind(place));
+    let behind = ledger.refunds_due.range((after.map_or(Unbounded, Excluded), Unbounded));
+    let starts_with_payable = behind.clone().next().is_some_and(|(_, name)| ledger.is_payable_by_hand(name));
+    let mut due = behind.filter(|(_, name)| ledger.is_payable_by_hand(name));
     for seen in refunds {
         let Some((_, name)) = due.next() else {
-            return Some(format!("the refund of payment {} was listed as due, but is not", seen.payment.payment_id));
+            return Some(format!(
+                "the refund of payment {} was listed as due, but is not to be paid by hand",
+                seen.payment.payment_id
+            ));
         };
         if *name != seen.payment {
             let (first, listed) = (&name.payment_id, &seen.payment.payment_id);
             return Some(format!("the refund of payment {first} is due and older than the listed refund of {listed}"));
         }
-        if let Some(field) = refund_difference(name, &ledger.refunds[name], seen) {
+        if let Some(field) = whole_refund_difference(ledger, name, seen) {
             return Some(format!(
                 "the refund of payment {}: {field} differs from the ledger at the read's index",
                 name.payment_id
@@ -174,7 +181,7 @@ fn refund_page_mismatch(
     }
     match due.next() {
         Some((_, name)) if !has_more => Some(format!("the refund of payment {} is due, but was not listed", name.payment_id)),
-        Some(_) if refunds.is_empty() => Some("a page is empty although more refunds follow".into()),
+        Some(_) if refunds.is_empty() && starts_with_payable => Some("a page is empty although more refunds follow".into()),
         _ if refunds.len() > page_size as usize => Some(format!("a page of size {page_size} has {} refunds", refunds.len())),
         _ => None,
     }

@@ -1,6 +1,6 @@
 //! Comparison of a scan's records with the model at the same log index.
 
-use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
+use super::differences::{order_difference, policy_difference, whole_payment_difference, whole_refund_difference};
 use crate::checks::Finding;
 use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
 use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen, wire};
@@ -52,7 +52,7 @@ impl Mismatches<'_> {
     }
 }
 
-/// Compares what belongs to no order: series, policies and the ledger's time.
+/// Compares what belongs to no order: series, policies, approvals and the ledger's time.
 fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Mismatches) {
     let policies = || (1..).zip(&ledger.policies);
     for seen in &scan.policies {
@@ -64,6 +64,7 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
         faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || format!("policy {version}"));
     }
     compare_origins(ledger, &scan.unusual_stampings, faults);
+    compare_approvals(ledger, &scan.approvals, faults);
     faults.finding.checked += ledger.series.len() as u64;
     for seen in &scan.series {
         let model = series_code(&seen.series_code).and_then(|code| ledger.series.get(&code));
@@ -97,6 +98,22 @@ fn compare_origins(ledger: &Ledger, scanned: &[admin::Stamping], faults: &mut Mi
     }
     for (order, _) in scanned.into_keys() {
         faults.scanned(None, || format!("the origin of {}", stamping_name(order)));
+    }
+}
+
+fn compare_approvals(ledger: &Ledger, scanned: &[admin::Approval], faults: &mut Mismatches) {
+    let name = |id: &PaymentName| format!("the approval for {}", payment_name(id));
+    let mut scanned: Map<_, _> =
+        scanned.iter().map(|seen| (wire::payment_name(&seen.payment.clone().unwrap_or_default()), seen)).collect();
+    for (id, (entry, at)) in ledger.approvals() {
+        let is_same = |seen: &admin::Approval| {
+            (seen.entry.as_ref(), seen.position.map(wire::place), seen.approved_at_ms)
+                == (Some(entry), Some(at.place), at.at_ms)
+        };
+        faults.modelled(scanned.remove(id).is_some_and(is_same), || name(id));
+    }
+    for id in scanned.keys() {
+        faults.scanned(None, || name(id));
     }
 }
 
@@ -135,11 +152,14 @@ impl<'a> Presence<'a> {
                 Scanned::Payment(seen) => {
                     let (name, model) =
                         (&seen.payment, row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]));
-                    faults.scanned(model.map(|model| payment_difference(name, model, seen)), || payment_name(name));
+                    faults
+                        .scanned(model.map(|model| whole_payment_difference(self.ledger, model, seen)), || payment_name(name));
                 }
                 Scanned::Refund(seen) => {
                     let name = &seen.payment;
-                    faults.scanned(refunds.get(name).map(|model| refund_difference(name, model, seen)), || refund_name(name));
+                    faults.scanned(refunds.get(name).map(|_| whole_refund_difference(self.ledger, name, seen)), || {
+                        refund_name(name)
+                    });
                     self.refunds.insert(name.clone());
                 }
                 Scanned::Stamping(order, document, seen) => {

@@ -44,6 +44,11 @@ impl<'a> Object<'a> {
         values.iter().map(|value| Self::nested(key, value, parse)).collect()
     }
 
+    /// Parses a group of fields that an older node lacks, if the response has the first of them.
+    fn if_present<T: Default>(self, key: &str, parse: impl FnOnce() -> Parsed<T>) -> Parsed<T> {
+        if self.0.contains_key(key) { parse() } else { Ok(T::default()) }
+    }
+
     fn nested<T>(key: &str, value: &'a Value, parse: fn(Self) -> Parsed<T>) -> Parsed<T> {
         Self::of(value).and_then(parse).map_err(|why| format!("{key}: {why}"))
     }
@@ -101,8 +106,7 @@ pub(super) fn serial_read(json: Object) -> Parsed<v1::VerifySerialResponse> {
         stamped_at_ms: json.get("stamped_at_ms")?,
         document_matches: json.get("document_matches")?,
         voided_at_ms: json.get("voided_at_ms")?,
-        // An older node lacks it.
-        unconfirmed: json.0.contains_key("unconfirmed") && json.get("unconfirmed")?,
+        unconfirmed: json.if_present("unconfirmed", || json.get("unconfirmed"))?,
         ..Default::default()
     })
 }
@@ -158,6 +162,9 @@ fn order(json: Object) -> Parsed<v1::Order> {
 }
 
 fn payment(json: Object) -> Parsed<v1::Payment> {
+    let (method, open_disputes, failed_transfers) = json.if_present("method", || {
+        Ok((json.get("method")?, json.get("open_disputes")?, json.messages("failed_transfers", failed_transfer)?))
+    })?;
     Ok(v1::Payment {
         name: json.message("name", payment_name)?,
         order_id: json.get("order_id")?,
@@ -170,6 +177,22 @@ fn payment(json: Object) -> Parsed<v1::Payment> {
         aliases: json.get("aliases")?,
         reversals: json.messages("reversals", reversal)?,
         lost_idr: json.get("lost_idr")?,
+        method,
+        open_disputes,
+        failed_transfers,
+        paid_links: json.if_present("method", || json.get("paid_links"))?,
+    })
+}
+
+fn failed_transfer(json: Object) -> Parsed<v1::FailedTransfer> {
+    Ok(v1::FailedTransfer {
+        reference: json.get("reference")?,
+        reversal: json.message("reversal", reversal)?,
+        amount_idr: json.get("amount_idr")?,
+        made_due_idr: json.get("made_due_idr")?,
+        newly_owed_idr: json.get("newly_owed_idr")?,
+        position: json.message("position", position)?,
+        failed_at_ms: json.get("failed_at_ms")?,
     })
 }
 
@@ -198,6 +221,46 @@ fn refund(json: Object) -> Parsed<v1::Refund> {
         due_at_ms: json.get("due_at_ms")?,
         settled: json.message("settled", settlement)?,
         returned_idr: json.get("returned_idr")?,
+        ..json.if_present("state", || payout(json))?
+    })
+}
+
+/// The fields of a refund that say how it is being paid.
+fn payout(json: Object) -> Parsed<v1::Refund> {
+    let claim = |json: Object| {
+        Ok(v1::RefundClaim {
+            batch: json.get("batch")?,
+            amount_idr: json.get("amount_idr")?,
+            claimed_at_ms: json.get("claimed_at_ms")?,
+            ..Default::default()
+        })
+    };
+    let part = |json: Object| {
+        Ok(v1::PaidPart { settlement: json.message("settlement", settlement)?, amount_idr: json.get("amount_idr")? })
+    };
+    Ok(v1::Refund {
+        state: json.variant("state", "REFUND_STATE", v1::RefundState::from_str_name)?,
+        payer: json.variant("payer", "REFUND_PAYER", v1::RefundPayer::from_str_name)?,
+        obstacle: json.get("obstacle")?,
+        attempt: json.message("attempt", attempt)?,
+        claim: json.message("claim", claim)?,
+        method: json.get("method")?,
+        parts: json.messages("parts", part)?,
+        ..Default::default()
+    })
+}
+
+fn attempt(json: Object) -> Parsed<v1::RefundAttempt> {
+    Ok(v1::RefundAttempt {
+        number: json.get("number")?,
+        link: json.get("link")?,
+        amount_idr: json.get("amount_idr")?,
+        state: json.get("state")?,
+        reference: json.get("reference")?,
+        started_at_ms: json.get("started_at_ms")?,
+        sends: json.get("sends")?,
+        sent_at_ms: json.get("sent_at_ms")?,
+        ..Default::default()
     })
 }
 

@@ -18,11 +18,15 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
         }
         Request::RecordPayment { .. } => {
             let payment = convert::record_payment(request);
-            let body = json!({
+            let mut body = json!({
                 "gateway": payment.gateway, "payment_id": payment.payment_id, "order_id": payment.order_id,
                 "amount_idr": payment.amount_idr, "fee_idr": payment.fee_idr, "other_ids": payment.other_ids,
                 "exclusive_id": payment.exclusive_id,
             });
+            // An older node refuses a field that it does not know.
+            if !payment.method.is_empty() {
+                body["method"] = payment.method.into();
+            }
             ("/v1/payments".to_owned(), Some(body))
         }
         Request::CancelOrder { order } => (of_order(*order, "/cancel"), Some(json!({}))),

@@ -18,7 +18,7 @@ pub fn name_message(payment: &PaymentName) -> v1::PaymentName {
     v1::PaymentName { gateway: payment.gateway.to_string(), payment_id: payment.payment_id.to_string() }
 }
 
-const fn position(place: Place) -> v1::Position {
+pub(super) const fn position(place: Place) -> v1::Position {
     v1::Position { log_index: place.log_index, offset: place.offset }
 }
 
@@ -49,6 +49,7 @@ pub fn record_payment(wire: &v1::RecordPaymentRequest) -> Option<Request> {
         fee_idr: wire.fee_idr,
         other_ids: wire.other_ids.iter().map(|id| id.as_str().into()).collect(),
         exclusive_id: (!wire.exclusive_id.is_empty()).then(|| wire.exclusive_id.as_str().into()),
+        method: (!wire.method.is_empty()).then(|| wire.method.as_str().into()),
     };
     let (payment, order) = (name(&wire.gateway, &wire.payment_id), order_id(&wire.order_id)?);
     Some(Request::RecordPayment { payment, order, amount_idr: wire.amount_idr, details: details.stated() })
@@ -59,7 +60,7 @@ pub fn record_payment(wire: &v1::RecordPaymentRequest) -> Option<Request> {
 pub fn record_payment_request(request: &Request) -> Option<v1::RecordPaymentRequest> {
     let Request::RecordPayment { payment, order, amount_idr, details } = request else { return None };
     let v1::PaymentName { gateway, payment_id } = name_message(payment);
-    let PaymentDetails { fee_idr, other_ids, exclusive_id } = details.as_deref().cloned().unwrap_or_default();
+    let PaymentDetails { fee_idr, other_ids, exclusive_id, method } = details.as_deref().cloned().unwrap_or_default();
     Some(v1::RecordPaymentRequest {
         gateway,
         payment_id,
@@ -68,6 +69,7 @@ pub fn record_payment_request(request: &Request) -> Option<v1::RecordPaymentRequ
         fee_idr,
         other_ids: other_ids.iter().map(ToString::to_string).collect(),
         exclusive_id: exclusive_id.map(|id| id.to_string()).unwrap_or_default(),
+        method: method.unwrap_or_default().into(),
     })
 }
 

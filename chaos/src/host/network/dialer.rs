@@ -58,6 +58,10 @@ impl Dialer {
         self.clone().with_identity(self.identity.clone().map(|identity| Identity { role, ..identity }))
     }
 
+    pub(crate) fn has_second_clerk(&self) -> bool {
+        self.identity.as_ref().is_some_and(Identity::has_second_clerk)
+    }
+
     /// The same dialer, for calls to a drill's ledger.
     pub(crate) fn in_drill(&self, drill_id: u64) -> Self {
         let external = External { drill_id: Some(drill_id), ..self.external.clone().unwrap_or_default() };

@@ -34,16 +34,18 @@ const HTTP1: &[u8] = b"http/1.1";
 pub(crate) enum Role {
     Portal,
     Clerk,
+    /// A clerk under another name, who approves the first one's large entries.
+    SecondClerk,
     Admin,
 }
 
 impl Role {
-    pub(crate) const ALL: [Self; 3] = [Self::Portal, Self::Clerk, Self::Admin];
+    pub(crate) const ALL: [Self; 4] = [Self::Portal, Self::Clerk, Self::SecondClerk, Self::Admin];
 
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Portal => "portal",
-            Self::Clerk => "clerk",
+            Self::Clerk | Self::SecondClerk => "clerk",
             Self::Admin => "admin",
         }
     }
@@ -90,6 +92,12 @@ impl Identity {
     /// For local nodes, whose certificates name the loopback address in every namespace.
     pub(crate) fn local_admin(configs: watch::Receiver<Configs>) -> Self {
         Self { role: Role::Admin, configs, server_name: Some(std::net::Ipv4Addr::LOCALHOST.into()) }
+    }
+
+    /// Whether the second clerk has a certificate of its own.
+    pub(crate) fn has_second_clerk(&self) -> bool {
+        let [_, clerk, second_clerk, _] = &*self.configs.borrow();
+        !Arc::ptr_eq(clerk, second_clerk)
     }
 
     /// One certificate for every kind of call. It is never renewed.

@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 
 pub(crate) use stampings::{Serial, Stamping};
 
-use super::ledger::{Ledger, Order, Series};
+use super::ledger::{Ledger, Order, Series, Settled};
 use super::reply::{Answer, Reply, executed, refused, replay};
 use crate::history::{
-    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, Request, ReversalKind, ReversedAmount, Text, order_id,
-    series_code, wire,
+    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, RefundStep, Request, ReversalKind, ReversedAmount, Text,
+    order_id, series_code, wire,
 };
 use crate::proto::admin::recovery_command::Command;
 use crate::proto::admin::{LeaseChange, RecordLostPayoutRequest, RecoveryTerms};
@@ -116,7 +116,11 @@ impl Ledger {
             Request::OpenSeries { .. }
             | Request::OpenSeriesWithFloor { .. }
             | Request::SetPolicy { .. }
+            | Request::SetRefundPolicy(_)
             | Request::CorrectEntry { .. } => None,
+            Request::Refund { step, .. } => {
+                self.hold(matches!(**step, RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_)))
+            }
             _ => self.hold(!matches!(request, Request::SettleRefund { .. })),
         }
     }
@@ -132,6 +136,12 @@ impl Ledger {
 
     pub(super) const fn is_recovery_open(&self) -> bool {
         self.recovery.open.is_some()
+    }
+
+    /// Whether a step was taken during the latest recovery.
+    pub(super) const fn is_in_recovery(&self, step: Settled) -> bool {
+        let is_after_start = self.has_begun_recovery() && step.place.log_index > self.recovery.began_at_index;
+        is_after_start && (self.is_recovery_open() || step.at_ms <= self.recovery.finished_at_ms)
     }
 
     /// Whether the list of refunds due shows none, so that none is paid out.
@@ -204,10 +214,19 @@ impl Ledger {
         let (amount_idr, reference) = (payout.amount_idr, Text::from(payout.reference.as_str()));
         let Some((name, payment)) = self.find_payment(&id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
         let (name, order) = (name.clone(), payment.order);
-        let is_new = payment.reversals.iter().all(|reversal| reversal.reference != reference);
-        let is_refund =
-            self.refunds.get(&name).is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr);
-        let void = self.lost_void(&name, amount_idr).filter(|_| is_new && !is_refund);
+        if self.failure(&name, &reference).is_some() {
+            return refused(place, "TRANSFER_FAILED", vec![]);
+        }
+        let (is_new, refund) = (!self.has_reversal(&name, &reference), self.refunds.get(&name));
+        let is_refund = refund.is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
+            || self.progress(&name).parts.iter().any(|part| part.reference == reference);
+        // With a refund of another amount, more would be due after the void than the transfer paid.
+        let void = self.lost_void(&name, amount_idr).filter(|_| is_new && refund.is_none());
+        let is_released = !self.is_recovery_open() && refund.is_some_and(|refund| refund.settled.is_none());
+        let is_repeat = !is_new || self.repeated_settlement(place, &name, amount_idr, &reference).is_some();
+        if is_released && !is_repeat && self.progress(&name).open_attempt().is_some() {
+            return refused(place, "ATTEMPT_OPEN", vec![]);
+        }
         let mut steps = Vec::new();
         if let Some(reason) = void {
             let request =

@@ -2,7 +2,8 @@
 
 use super::{Serial, conflict, done};
 use crate::history::{
-    OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode, Text, series_code, wire,
+    OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode, Text, series_code,
+    undone_reversals, wire,
 };
 use crate::model::ledger::{Ledger, Payment};
 use crate::model::reply::{Answer, Reply, executed, refused, replay};
@@ -100,6 +101,8 @@ impl Ledger {
         let payment = &self.payments[name];
         payment.outcome != PaymentOutcome::Applied
             && payment.reversals.is_empty()
+            && undone_reversals(self.failures(name)).next().is_none()
+            && self.progress(name).refusal_while_in_flight().is_none()
             && self.refunds.get(name).is_some_and(|refund| refund.settled.is_none())
     }
 
@@ -127,7 +130,8 @@ impl Ledger {
     ) -> [(Request, Answer); 2] {
         let payment = &self.payments[name];
         let Payment { order, amount_idr, recorded: entry, .. } = *payment;
-        let details = PaymentDetails { fee_idr, other_ids: payment.aliases.clone(), exclusive_id: None };
+        let method = self.method(payment.method).cloned();
+        let details = PaymentDetails { fee_idr, other_ids: payment.aliases.clone(), exclusive_id: None, method };
         let reason = Text::from(REASON);
         let corrected = self.correct_entry(place, name, entry, &reason).answer;
         let recorded = self.record_new(place, name, order, amount_idr, &details, lost_first);

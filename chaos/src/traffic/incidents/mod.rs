@@ -1,14 +1,17 @@
-//! Incidents with a payment: reversals at the gateway, a clerk's wrong entries, and the seller's
-//! void.
+//! Incidents with a payment: reversals and disputes at the gateway, a clerk's wrong entries, and
+//! the seller's void.
 //!
 //! The steps of one incident run one after the other, and each is retried until its outcome is
 //! known. The refund clerk leaves its payment alone. The provider's books therefore say exactly
 //! what the ledger must hold in the end.
 
 mod plan;
+mod returns;
+mod second_clerk;
 
 pub(super) use plan::draw_incidents;
 pub use plan::{Incident, Reversal};
+pub(crate) use second_clerk::enter_with_approval;
 
 use super::Workload;
 use super::charge::Charge;
@@ -20,14 +23,31 @@ use crate::history::{
     Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read, ReadAnswer, Request, Written,
 };
 
-const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
+pub(super) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
 
 impl Workload {
     /// Sends a request of the provider or a clerk, which never give up.
-    async fn insist(&self, purpose: Purpose, request: Request, way: Transport) -> Result<Outcome, HistoryClosed> {
+    pub(super) async fn insist(&self, purpose: Purpose, request: Request, way: Transport) -> Result<Outcome, HistoryClosed> {
         let (session, intended_ns) = (self.provider.session(), self.client.recorder().now_ns());
         let first_node = usize::try_from(session).unwrap_or_default();
         self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
+    }
+
+    /// Repeats the request once it has its response.
+    pub(super) async fn insist_twice(&self, request: Request) -> Result<(), HistoryClosed> {
+        self.insist(Purpose::Traffic, request.clone(), UNARY).await?;
+        self.insist(Purpose::Duplicate, request, UNARY).await.map(drop)
+    }
+
+    /// Pays a payment's refund out if one is due, and returns whether it was.
+    async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
+        let get = Request::GetPayment { payment: payment.clone(), consistency: Consistency::Linearizable };
+        let Some(ReadAnswer::Payment(payment)) = self.look_up(get).await? else { return Ok(false) };
+        let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else { return Ok(false) };
+        let reference = reference_of(&refund);
+        pay_out(self, &refund, &reference)?;
+        let settle = Request::SettleRefund { payment: refund.payment, amount_idr: refund.amount_idr, reference };
+        self.insist(Purpose::Traffic, settle, UNARY).await.map(|_| true)
     }
 
     async fn look_up(&self, request: Request) -> Result<Option<ReadAnswer>, HistoryClosed> {
@@ -54,10 +74,10 @@ impl Workload {
 
     /// Returns money at the gateway, and reports that.
     pub(super) async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
-        let Reversal { reference, kind, amount_idr, stated, way, is_repeated } = reversal.clone();
-        self.book(charge, amount_idr, ProviderStep::Returned { reference: reference.clone(), kind })?;
+        let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
+        self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
         self.provider.statement.note_reversal(charge, reversal);
-        let request = Request::ReversePayment { payment: charge.payment.clone(), reference, kind, amount: stated };
+        let request = reversal.report(charge);
         self.insist(Purpose::Traffic, request.clone(), way).await?;
         if is_repeated {
             self.insist(Purpose::Duplicate, request, way).await?;
@@ -94,33 +114,21 @@ pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.
 pub(super) async fn after_use(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
     let (charge, order, consistency) = (&buyer.payments[0], buyer.order, Consistency::Linearizable);
-    let get_payment = || market.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency });
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
-            if *after_payout
-                && let Some(ReadAnswer::Payment(payment)) = get_payment().await?
-                && let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none())
-            {
-                let reference = reference_of(&refund);
-                pay_out(market, &refund, &reference)?;
-                let settle = Request::SettleRefund { payment: refund.payment, amount_idr: refund.amount_idr, reference };
-                market.insist(Purpose::Traffic, settle, UNARY).await?;
-            }
-            for reversal in reversals {
-                market.reverse(charge, reversal).await?;
+            let is_paid = *after_payout && market.pay_if_due(&charge.payment).await?;
+            // The ledger takes a settlement and a later refund for one payout. Here they are two.
+            if market.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
+                market.pay_if_due(&charge.payment).await?;
             }
             if let Some(void) = then {
                 market.insist(Purpose::Traffic, void.clone(), UNARY).await?;
             }
         }
-        Incident::SellerFault => {
-            for purpose in [Purpose::Traffic, Purpose::Duplicate] {
-                market.insist(purpose, Request::VoidForSellerFault { order }, UNARY).await?;
-            }
-        }
+        Incident::SellerFault => market.insist_twice(Request::VoidForSellerFault { order }).await?,
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}
     }
-    get_payment().await?;
+    market.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
     // Stamps are used from the first, and revoked from the last.
     let Some(ReadAnswer::Order(seen)) = market.look_up(Request::GetOrder { order, consistency }).await? else { return Ok(()) };
     let Some(serials) = seen.serials else { return Ok(()) };

@@ -48,6 +48,13 @@ pub struct Reversal {
     pub is_repeated: bool,
 }
 
+impl Reversal {
+    pub(super) fn report(&self, charge: &Charge) -> Request {
+        let (payment, reference) = (charge.payment.clone(), self.reference.clone());
+        Request::ReversePayment { payment, reference, kind: self.kind, amount: self.stated }
+    }
+}
+
 /// `price_idr` is the amount of the buyer's order.
 pub(in crate::traffic) fn draw_incidents(mut buyer: Buyer, price_idr: i64, traffic: &Traffic, rng: &mut ChaCha8Rng) -> Buyer {
     let (shares, order) = (&traffic.shares, buyer.order);

@@ -14,7 +14,7 @@ fn altered(reconciled: Reconciled, alter: impl FnOnce(&mut Run)) -> Verdict {
 }
 
 /// Each invariant must have a violation with these words.
-fn assert_violates(verdict: &Verdict, expected: &[(&str, &str)]) {
+pub(super) fn assert_violates(verdict: &Verdict, expected: &[(&str, &str)]) {
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
     for (id, words) in expected {
         let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
@@ -27,7 +27,7 @@ fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
 }
 
 /// Alters the records of one case in every scan.
-fn in_records(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
+pub(super) fn in_records(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
     let wanted = order_text(order(case));
     let is_wanted = |item: &&mut Item| match item {
         Item::Order(v1::Order { order_id, .. })
@@ -38,7 +38,7 @@ fn in_records(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
     in_scans(run, |items| items.iter_mut().filter_map(|item| item.item.as_mut()).filter(is_wanted).for_each(&alter));
 }
 
-fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Payment)) {
+pub(super) fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Payment)) {
     in_records(run, case, |item| {
         if let Item::Payment(payment) = item {
             alter(payment);

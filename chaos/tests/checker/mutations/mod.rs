@@ -13,6 +13,7 @@ mod live;
 mod lost_disks;
 mod notices;
 mod objectives;
+mod payouts;
 mod recovery;
 mod repairs;
 mod restore;

@@ -153,3 +153,19 @@ fn low_disks_reject_orders_and_their_batches_but_never_payments() {
         assert_eq!(refusals_of(op), expected, "{request:?} in batch {batch}");
     }
 }
+
+/// A node's own retry of such a step is a replay that names the position of the retry.
+#[test]
+fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
+    let violations = |step: RefundStep, replayed_index| {
+        let request = Request::refund_step(&name("one"), step);
+        let reply = Reply { place: at(5), replayed: false, answer: Answer::StepTaken };
+        let op = call(1, [10, 20], request.clone(), replayed_at(replayed_index));
+        caused(Some(op), Command { place: at(5), request, reply }, Some(20), |_| {}).0
+    };
+    let (unclaim, claim) = (|| RefundStep::Unclaim("b".into()), || RefundStep::Claim("b".into()));
+    assert_eq!(
+        [violations(unclaim(), 6), violations(unclaim(), 4), violations(claim(), 6), violations(claim(), 5)],
+        [0, 1, 1, 0]
+    );
+}

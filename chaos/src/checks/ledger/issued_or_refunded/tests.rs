@@ -13,8 +13,8 @@ fn ops(called: &[(Request, Outcome)]) -> Vec<Op> {
 /// The ops that each violation names.
 fn broken_by(called: &[(Request, Outcome)]) -> Vec<Vec<u64>> {
     let (ops, mut finding) = (ops(called), Finding::default());
-    let (mistakes, revocable) = Default::default();
-    let mut seen = Observations::new(&mistakes, &revocable);
+    let (mistakes, transfers, revocable) = Default::default();
+    let mut seen = Observations::new(&mistakes, &transfers, &revocable);
     ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     seen.conclude(&mut finding);
     finding.shown.into_iter().map(|shown| shown.ops).collect()
@@ -195,8 +195,8 @@ fn voided_order_stays_voided_on_caught_up_replicas() {
     for (state, applied, expected) in
         [(OrderState::Voided, 9, 0), (OrderState::Issued, 9, 1), (OrderState::Issued, 6, 1), (OrderState::Issued, 5, 0)]
     {
-        let (mistakes, revocable) = Default::default();
-        let (mut seen, mut finding) = (Observations::new(&mistakes, &revocable), Finding::default());
+        let (mistakes, transfers, revocable) = Default::default();
+        let (mut seen, mut finding) = (Observations::new(&mistakes, &transfers, &revocable), Finding::default());
         seen.see_call(&mut finding, &void);
         seen.stays_void(&mut finding, (1, &scan(1, applied), &records(&[order(state)], &[], &[])));
         assert_eq!(finding.violations, expected, "{state:?} after {applied}");

@@ -71,7 +71,10 @@ fn check(seen: &Observed, ending: &Ending) -> Finding {
     let coverage = [
         (seen.stampings.iter().any(|stamped| stamped.is_lost), "no acknowledged stamping was lost"),
         (seen.voids.iter().any(|void| void.is_lost), "no acknowledged void was lost"),
-        (seen.settlements.iter().any(|settlement| settlement.is_lost), "no acknowledged settlement was lost"),
+        (
+            seen.has_automatic_payouts || seen.settlements.iter().any(|settlement| settlement.is_lost),
+            "no acknowledged settlement was lost",
+        ),
         (ending.open.end < u64::MAX, "the recovery was not finished"),
     ];
     coverage.into_iter().filter(|(is_covered, _)| !is_covered).for_each(|(_, why)| finding.mark_inconclusive(why));
@@ -138,10 +141,10 @@ fn no_money_leaves_while_open(seen: &Observed, open: &Range<u64>, finding: &mut 
 
 /// A second payout is right only for what is left of the payment.
 fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
-    for (payment, booked) in seen.books.iter().filter(|(_, booked)| booked.payouts > 0) {
+    for (payment, booked) in seen.books.iter().filter(|(_, booked)| !booked.payouts.is_empty()) {
         finding.checked += 1;
-        if booked.payouts > 1 && booked.paid_out_idr > booked.charged_idr {
-            let (id, charged_idr, paid_out_idr) = (&payment.payment_id, booked.charged_idr, booked.paid_out_idr);
+        if booked.payouts.len() > 1 && booked.paid_out_idr() > booked.charged_idr {
+            let (id, charged_idr, paid_out_idr) = (&payment.payment_id, booked.charged_idr, booked.paid_out_idr());
             finding.violated(&[], None, || {
                 format!("payment {id} of {charged_idr} was refunded twice, with {paid_out_idr} in all")
             });
@@ -185,7 +188,7 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
     }
     let mut kept_idr: Map<OrderId, i64> = Map::default();
     for booked in seen.books.values() {
-        *kept_idr.entry(booked.order).or_default() += booked.charged_idr - booked.paid_out_idr;
+        *kept_idr.entry(booked.order).or_default() += booked.charged_idr - booked.paid_out_idr();
     }
     let (mut real_idr, mut known_idr) = (0, 0);
     for (order, documents) in &documents {

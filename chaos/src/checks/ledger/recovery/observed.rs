@@ -58,8 +58,14 @@ pub(super) struct Verification {
 pub(super) struct Booked {
     pub(super) order: OrderId,
     pub(super) charged_idr: i64,
-    pub(super) payouts: u32,
-    pub(super) paid_out_idr: i64,
+    /// The reference and the amount of each payout that has not come back.
+    pub(super) payouts: Vec<(Text, i64)>,
+}
+
+impl Booked {
+    pub(super) fn paid_out_idr(&self) -> i64 {
+        self.payouts.iter().map(|(_, amount_idr)| amount_idr).sum()
+    }
 }
 
 #[derive(Default)]
@@ -80,6 +86,8 @@ pub(super) struct Observed {
     /// The quantity and the face value of each order, as it was last acknowledged.
     pub(super) terms: Map<OrderId, (i64, i64)>,
     pub(super) books: Map<PaymentName, Booked>,
+    /// The provider paid a refund at a node's request.
+    pub(super) has_automatic_payouts: bool,
 }
 
 impl Observed {
@@ -108,10 +116,12 @@ impl Observed {
         let booked = self.books.entry(payment).or_insert_with(|| Booked { order, ..Booked::default() });
         match step {
             ProviderStep::ChargeAccepted => booked.charged_idr += amount_idr,
-            ProviderStep::PaidOut { .. } => {
-                booked.payouts += 1;
-                booked.paid_out_idr += amount_idr;
+            ProviderStep::PaidOut { reference } => booked.payouts.push((reference, amount_idr)),
+            ProviderStep::TransferPaid { reference } => {
+                booked.payouts.push((reference, amount_idr));
+                self.has_automatic_payouts = true;
             }
+            ProviderStep::TransferFailed { reference } => booked.payouts.retain(|(paid, _)| *paid != reference),
             _ => {}
         }
     }

@@ -160,3 +160,18 @@ fn run_without_coverage_is_inconclusive() {
     }
     assert!(finding_after(|run| run.ending.reported = None).is_safety_inconclusive());
 }
+
+#[test]
+fn automatic_payouts_count_unless_they_come_back() {
+    let paid = |reference: &str| (AMOUNT_IDR, ProviderStep::TransferPaid { reference: reference.into() });
+    let pay_twice = |run: &mut Run| {
+        run.calls.retain(|(_, request, _)| !matches!(request, Request::SettleRefund { .. }));
+        run.books.extend([paid("first"), paid("second")]);
+        run.ending.reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
+    };
+    assert_violated("was refunded twice", pay_twice);
+    assert_clean(|run| {
+        pay_twice(run);
+        run.books.push((AMOUNT_IDR, ProviderStep::TransferFailed { reference: "first".into() }));
+    });
+}

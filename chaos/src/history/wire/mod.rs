@@ -2,8 +2,10 @@
 //! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
 mod payments;
+mod refunds;
 
 pub use payments::*;
+pub(crate) use refunds::{failure_message, refund_command, refund_command_message, transfer_failed, transfer_failed_message};
 
 use super::cluster::NodeRole;
 use super::observed::{
@@ -11,7 +13,7 @@ use super::observed::{
     SerialsSeen, SettlementSeen, StampingSeen,
 };
 use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
-use super::{order_id, series_code, series_text};
+use super::{PayoutSeen, order_id, series_code, series_text};
 use crate::proto::{admin, v1};
 
 #[must_use]
@@ -109,6 +111,10 @@ pub fn payment(wire: &v1::Payment) -> Option<PaymentSeen> {
         aliases: wire.aliases.iter().map(|id| id.as_str().into()).collect(),
         reversals: wire.reversals.iter().map(reversal).collect::<Option<_>>()?,
         lost_idr: wire.lost_idr,
+        method: (!wire.method.is_empty()).then(|| wire.method.as_str().into()),
+        open_disputes: wire.open_disputes.iter().map(|dispute| dispute.as_str().into()).collect(),
+        failures: wire.failed_transfers.iter().map(refunds::failure).collect::<Option<_>>()?,
+        paid_links: wire.paid_links.iter().map(|link| link.as_str().into()).collect(),
     })
 }
 
@@ -123,6 +129,7 @@ fn refund_reason(wire: i32) -> Option<RefundReason> {
         v1::RefundReason::NoStock => Some(RefundReason::NoStock),
         v1::RefundReason::Void => Some(RefundReason::Void),
         v1::RefundReason::SellerFault => Some(RefundReason::SellerFault),
+        v1::RefundReason::ReversalUndone => Some(RefundReason::ReversalUndone),
     }
 }
 
@@ -140,6 +147,7 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
         due: place(wire.due?),
         due_at_ms: wire.due_at_ms,
         returned_idr: wire.returned_idr,
+        payout: Some(refunds::payout(wire)?).filter(|payout| *payout != PayoutSeen::default()).map(Box::new),
         settled: match &wire.settled {
             Some(settled) => Some(settlement(settled)?),
             None => None,

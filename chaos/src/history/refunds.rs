@@ -1,0 +1,94 @@
+//! The payout of refunds, disputes and failed transfers, as requests state them and responses show
+//! them.
+
+use super::payments::ReversalSeen;
+use super::values::{OrderId, PaymentName, Place, Text};
+/// A step that concerns one payment. The history keeps it in the form of the log export.
+pub(crate) use crate::proto::admin::refund_command::Command as RefundStep;
+use crate::proto::v1::{RefundPayer, RefundState};
+
+impl RefundStep {
+    /// Whether a node proposes it for what it does or sees at a gateway. No call of the history
+    /// stands for such a step.
+    pub(crate) const fn is_of_leader(&self) -> bool {
+        matches!(
+            self,
+            Self::Defer(_) | Self::Start(_) | Self::Resend(_) | Self::Accept(_) | Self::Fail(_) | Self::RecordPayout(_)
+        )
+    }
+
+    /// Whether the ledger keeps its position for good, so that every repeat names it. Other steps
+    /// set a state, which a later step may end.
+    pub(crate) const fn keeps_its_position(&self) -> bool {
+        matches!(self, Self::FailTransfer(_))
+    }
+}
+
+/// A transfer to the buyer that came back, or never left.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FailureSeen {
+    pub reference: Text,
+    /// The reversal that it undid.
+    pub reversal: Option<ReversalSeen>,
+    /// The money that came back. It is 0 if the ledger never had the transfer as a success.
+    pub amount_idr: i64,
+    /// By how much the refund due grew.
+    pub made_due_idr: i64,
+    /// The part of that which pays for stamps that the reversal voided.
+    pub newly_owed_idr: i64,
+    pub place: Place,
+    pub failed_at_ms: i64,
+}
+
+/// A failed transfer, with the payment and the order that it belongs to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TransferFailed {
+    pub payment: PaymentName,
+    pub order: OrderId,
+    pub failure: FailureSeen,
+}
+
+/// Where a refund is on its way to the buyer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PayoutSeen {
+    pub state: RefundState,
+    pub payer: RefundPayer,
+    /// Empty if nothing is in the way.
+    pub obstacle: Text,
+    /// The payment's method, or empty.
+    pub method: Text,
+    pub attempt: Option<AttemptSeen>,
+    /// The batch, the amount and the time of a clerk's claim.
+    pub claim: Option<(Text, i64, i64)>,
+    pub parts: Vec<PartSeen>,
+}
+
+/// The latest attempt to pay a refund through a gateway.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AttemptSeen {
+    pub number: u32,
+    /// 0 for the gateway's refund API.
+    pub link: u32,
+    pub amount_idr: i64,
+    /// `open`, `paid`, `failed` or `abandoned`.
+    pub state: Text,
+    /// Empty until the gateway has accepted it.
+    pub reference: Text,
+    pub started_at_ms: i64,
+    pub sends: u32,
+    pub sent_at_ms: i64,
+}
+
+/// A settlement that paid only a part of a refund.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartSeen {
+    pub reference: Text,
+    pub amount_idr: i64,
+    pub place: Place,
+    pub settled_at_ms: i64,
+}
+
+/// The reversals that `failures` undid.
+pub(crate) fn undone_reversals(failures: &[FailureSeen]) -> impl Iterator<Item = &ReversalSeen> {
+    failures.iter().filter_map(|failure| failure.reversal.as_ref())
+}

@@ -1,0 +1,78 @@
+//! Conversion of the steps of a payout, of its progress, and of failed transfers.
+
+use super::payments::position;
+use super::{name_message, payment_name, place, reversal, reversal_message};
+use crate::history::{
+    AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, Request, TransferFailed, order_id, order_text,
+};
+use crate::proto::{admin, v1};
+
+pub(crate) fn refund_command(wire: admin::RefundCommand) -> Option<Request> {
+    Some(match wire.command? {
+        RefundStep::SetPolicy(policy) => Request::SetRefundPolicy(policy),
+        step => Request::Refund { payment: payment_name(&wire.payment?), step: Box::new(step) },
+    })
+}
+
+/// The inverse of [`refund_command`]. `None` for any other request.
+pub(crate) fn refund_command_message(request: &Request) -> Option<admin::RefundCommand> {
+    let (payment, step) = match request {
+        Request::SetRefundPolicy(policy) => (None, RefundStep::SetPolicy(*policy)),
+        Request::Refund { payment, step } => (Some(name_message(payment)), (**step).clone()),
+        _ => return None,
+    };
+    Some(admin::RefundCommand { payment, command: Some(step) })
+}
+
+pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
+    let v1::FailedTransfer { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *wire;
+    let reversal = match &wire.reversal {
+        Some(undone) => Some(reversal(undone)?),
+        None => None,
+    };
+    let (reference, place) = (wire.reference.as_str().into(), place(wire.position?));
+    Some(FailureSeen { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, place, failed_at_ms })
+}
+
+/// The inverse of [`failure`].
+pub(crate) fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
+    let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *seen;
+    let (reference, reversal) = (seen.reference.to_string(), seen.reversal.as_ref().map(reversal_message));
+    let position = Some(position(seen.place));
+    v1::FailedTransfer { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, position, failed_at_ms }
+}
+
+pub(crate) fn transfer_failed(wire: &admin::TransferFailed) -> Option<TransferFailed> {
+    let (payment, order) = (payment_name(wire.payment.as_ref()?), order_id(&wire.order_id)?);
+    Some(TransferFailed { payment, order, failure: failure(wire.transfer.as_ref()?)? })
+}
+
+/// The inverse of [`transfer_failed`].
+pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferFailed {
+    let (payment, transfer) = (Some(name_message(&seen.payment)), Some(failure_message(&seen.failure)));
+    admin::TransferFailed { payment, order_id: order_text(seen.order), transfer }
+}
+
+/// Leaves out the attempt's key, the clerk's name, the explanation and the gateway's deadline, which
+/// the log does not determine.
+pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
+    let attempt = |it: &v1::RefundAttempt| {
+        let v1::RefundAttempt { number, link, amount_idr, started_at_ms, sends, sent_at_ms, .. } = *it;
+        let (state, reference) = (it.state.as_str().into(), it.reference.as_str().into());
+        AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }
+    };
+    let part = |it: &v1::PaidPart| {
+        let settlement = it.settlement.as_ref()?;
+        let (reference, place) = (settlement.reference.as_str().into(), place(settlement.position?));
+        Some(PartSeen { reference, amount_idr: it.amount_idr, place, settled_at_ms: settlement.settled_at_ms })
+    };
+    Some(PayoutSeen {
+        state: wire.state.try_into().ok()?,
+        payer: wire.payer.try_into().ok()?,
+        obstacle: wire.obstacle.as_str().into(),
+        method: wire.method.as_str().into(),
+        attempt: wire.attempt.as_ref().map(attempt),
+        claim: wire.claim.as_ref().map(|claim| (claim.batch.as_str().into(), claim.amount_idr, claim.claimed_at_ms)),
+        parts: wire.parts.iter().map(part).collect::<Option<_>>()?,
+    })
+}

@@ -1,0 +1,286 @@
+//! Model rules for attempts to pay a refund through a gateway, and for the daily cap.
+
+use super::{Decided, FOR_A_CLERK, FOR_A_LINK, PASSING, Progress};
+use crate::history::{AttemptSeen, PaymentName, Place, ReversalKind, ReversedAmount, Text};
+use crate::model::ledger::Ledger;
+use crate::model::reply::{Answer, Reply, executed, replay};
+use crate::proto::admin::refund_command::record_payout::Amount;
+use crate::proto::admin::refund_command::{Accept, Defer, Fail, RecordPayout, Resend, Start};
+use crate::proto::v1::RefundPayer;
+
+const STALE: &str = "ATTEMPT_STALE";
+/// After this many failed transfers, the refund API is given up. After twice as many, so are links.
+const FAILURES_MAX: u32 = 5;
+/// It begins the key of every request to a refund API.
+const KEY_PREFIX: &str = "stp-";
+const ABANDON_AFTER_MS: i64 = 10 * 60 * 1_000;
+const HOUR_MS: i64 = 60 * 60 * 1_000;
+
+/// A day ends at midnight in Jakarta.
+const fn day_of(at_ms: i64) -> i64 {
+    at_ms.saturating_add(7 * HOUR_MS) / (24 * HOUR_MS)
+}
+
+fn is_stored(obstacle: &str) -> bool {
+    PASSING.iter().chain(&FOR_A_LINK).chain(&FOR_A_CLERK).any(|stored| *stored == obstacle)
+}
+
+impl Progress {
+    fn latest(&self) -> Option<&AttemptSeen> {
+        self.attempt.as_ref().map(|(attempt, _)| attempt)
+    }
+
+    pub(in crate::model) fn open_attempt(&self) -> Option<&AttemptSeen> {
+        self.latest().filter(|attempt| attempt.state == "open")
+    }
+
+    fn attempt_in(&self, state: &str, number: u32) -> Option<&AttemptSeen> {
+        self.latest().filter(|attempt| attempt.state == state && attempt.number == number)
+    }
+
+    /// Whether an attempt may have made this refund at the gateway.
+    pub(in crate::model) fn may_have_made(&self, reference: &str) -> bool {
+        self.latest()
+            .is_some_and(|it| it.reference == reference || it.state == "abandoned" || reference.starts_with(KEY_PREFIX))
+    }
+
+    fn change_attempt(&mut self, change: impl FnOnce(&mut AttemptSeen)) {
+        change(&mut self.attempt.as_mut().expect("looked up by the caller").0);
+    }
+
+    /// A link that the gateway never accepted leaves its number to the next one.
+    fn end_attempt(&mut self, state: &str) {
+        let (attempt, _) = self.attempt.as_mut().expect("looked up by the caller");
+        attempt.state = state.into();
+        if state != "failed" || !attempt.reference.is_empty() {
+            self.links = self.links.max(attempt.link);
+        }
+    }
+
+    /// Ends the open attempt if the gateway accepted it as this transfer, which has now been paid.
+    pub(in crate::model) fn note_paid(&mut self, reference: &Text) {
+        if self.open_attempt().is_some_and(|attempt| attempt.reference == *reference) {
+            self.end_attempt("paid");
+        }
+    }
+
+    /// Fails the latest attempt if it made this transfer, whose money is due again.
+    pub(super) fn note_bounce(&mut self, reference: &str) {
+        if self.latest().is_some_and(|attempt| attempt.reference == reference) {
+            self.end_as_failed("transfer_failed");
+        }
+    }
+
+    fn end_as_failed(&mut self, obstacle: &str) {
+        self.end_attempt("failed");
+        let (is_link, was_accepted) = self.latest().map_or((false, false), |it| (it.link > 0, !it.reference.is_empty()));
+        self.failures += u32::from(was_accepted);
+        self.obstacle = match (PASSING.contains(&obstacle), is_link) {
+            (_, true) if self.failures >= 2 * FAILURES_MAX && !FOR_A_CLERK.contains(&obstacle) => "payout_bounced".into(),
+            (true, true) if !was_accepted && !self.obstacle.is_empty() => return,
+            (true, true) => "link_failed".into(),
+            (true, false) if self.failures >= FAILURES_MAX => "too_many_failures".into(),
+            _ => obstacle.into(),
+        };
+    }
+}
+
+impl Ledger {
+    fn spent_today_idr(&self) -> i64 {
+        let (day, spent_idr) = self.payouts.spent;
+        if day == day_of(self.now_ms) { spent_idr } else { 0 }
+    }
+
+    fn spend(&mut self, amount_idr: i64) {
+        self.payouts.spent = (day_of(self.now_ms), self.spent_today_idr() + amount_idr);
+    }
+
+    /// The cap itself may be reached.
+    pub(super) fn exceeds_cap(&self, amount_idr: i64) -> bool {
+        self.spent_today_idr() + amount_idr > self.payouts.policy.daily_cap_idr
+    }
+
+    /// The number of the latest attempt or 0, unless the refund is paid or that attempt is open.
+    fn ended_attempts(&self, name: &PaymentName) -> Option<u32> {
+        let progress = self.progress(name);
+        let is_waiting = self.refunds[name].settled.is_none() && progress.open_attempt().is_none();
+        is_waiting.then(|| progress.latest().map_or(0, |attempt| attempt.number))
+    }
+
+    fn step(&mut self, place: Place, name: &PaymentName, change: impl FnOnce(&mut Progress)) -> Reply {
+        self.change_progress(name, change);
+        executed(place, Answer::StepTaken)
+    }
+
+    fn open_attempt(&mut self, place: Place, name: &PaymentName, attempt: AttemptSeen) -> Reply {
+        self.spend(attempt.amount_idr);
+        let attempt =
+            AttemptSeen { state: "open".into(), started_at_ms: self.now_ms, sends: 1, sent_at_ms: self.now_ms, ..attempt };
+        self.step(place, name, |it| it.attempt = Some((attempt, place)))
+    }
+
+    pub(super) fn defer(&mut self, place: Place, name: &PaymentName, defer: &Defer) -> Decided {
+        let (stored, obstacle) = (self.progress(name).obstacle.as_str(), defer.obstacle.as_str());
+        if stored == obstacle {
+            return Ok(replay(place, Answer::StepTaken));
+        }
+        // A refund moves only away from the leader, until a clerk asks for a retry.
+        let goes_back = FOR_A_CLERK.contains(&stored) || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
+        if goes_back || !is_stored(obstacle) || self.ended_attempts(name) != Some(defer.attempts) {
+            return Err(STALE);
+        }
+        Ok(self.step(place, name, |it| it.obstacle = obstacle.into()))
+    }
+
+    pub(super) fn start(&mut self, place: Place, name: &PaymentName, &Start { number, link, amount_idr }: &Start) -> Decided {
+        let progress = self.progress(name);
+        if let Some((known, started)) = &progress.attempt
+            && (known.number, known.link, known.amount_idr) == (number, link, amount_idr)
+        {
+            return Ok(replay(*started, Answer::StepTaken));
+        }
+        let is_next = self.ended_attempts(name).is_some_and(|last| number > last) && [0, progress.links + 1].contains(&link);
+        if !is_next || amount_idr != self.refunds[name].amount_idr {
+            return Err(STALE);
+        }
+        progress.refusal_while_in_flight().map_or(Ok(()), Err)?;
+        self.check_hold(name)?;
+        if self.next_payer(name).0 != if link == 0 { RefundPayer::Automatic } else { RefundPayer::Portal } {
+            return Err("REFUND_NOT_AUTOMATIC");
+        }
+        if self.exceeds_cap(amount_idr) {
+            return Err("DAILY_CAP_REACHED");
+        }
+        Ok(self.open_attempt(place, name, AttemptSeen { number, link, amount_idr, ..AttemptSeen::default() }))
+    }
+
+    pub(super) fn resend(&mut self, place: Place, name: &PaymentName, Resend { number, sends }: Resend) -> Decided {
+        let (attempt, refund) = (self.progress(name).attempt_in("open", number).ok_or(STALE)?, &self.refunds[name]);
+        let is_still_due = refund.settled.is_none() && refund.amount_idr == attempt.amount_idr;
+        if !is_still_due || attempt.sends != sends || !attempt.reference.is_empty() {
+            return Err(STALE);
+        }
+        self.check_hold(name)?;
+        let policy = &self.payouts.policy;
+        if !self.is_automatic(name) || policy.dry_run || (attempt.link > 0 && !policy.payout_links) {
+            return Err("REFUND_NOT_AUTOMATIC");
+        }
+        // A request counts against the cap of its own day.
+        if day_of(attempt.sent_at_ms) < day_of(self.now_ms) {
+            if self.exceeds_cap(attempt.amount_idr) {
+                return Err("DAILY_CAP_REACHED");
+            }
+            self.spend(attempt.amount_idr);
+        }
+        let sent = (sends + 1, self.now_ms);
+        Ok(self.step(place, name, |it| it.change_attempt(|attempt| (attempt.sends, attempt.sent_at_ms) = sent)))
+    }
+
+    pub(super) fn accept(&mut self, place: Place, name: &PaymentName, accept: &Accept) -> Decided {
+        let (&Accept { number, link, amount_idr, .. }, reference) = (accept, Text::from(accept.reference.as_str()));
+        if self.failure(name, &reference).is_some() {
+            return Err("TRANSFER_FAILED");
+        }
+        // The gateway may be paying an attempt that was given up.
+        let is_paid = self.progress(name).attempt_in("paid", number).is_some();
+        if self.ended_attempts(name).is_some_and(|last| number >= last.max(1)) && !is_paid {
+            return Ok(self.open_attempt(
+                place,
+                name,
+                AttemptSeen { number, link, amount_idr, reference, ..AttemptSeen::default() },
+            ));
+        }
+        let attempt = self.progress(name).attempt_in("open", number).ok_or(STALE)?;
+        if attempt.reference != reference && !(attempt.reference.is_empty() && attempt.link == link) {
+            return Err(STALE);
+        }
+        Ok(self.step_unless_repeated(place, name, |it| it.change_attempt(|attempt| attempt.reference = reference)))
+    }
+
+    pub(super) fn fail_attempt(&mut self, place: Place, name: &PaymentName, fail: &Fail) -> Decided {
+        let (progress, reference) = (self.progress(name), fail.reference.as_str());
+        if progress.attempt_in("failed", fail.number).is_some() {
+            return Ok(replay(place, Answer::StepTaken));
+        }
+        let attempt = progress.attempt_in("open", fail.number).ok_or(STALE)?.clone();
+        if attempt.sends != fail.sends || !["", reference].contains(&attempt.reference.as_str()) || !is_stored(&fail.obstacle) {
+            return Err(STALE);
+        }
+        let (day, spent_idr) = &mut self.payouts.spent;
+        if *day == day_of(attempt.sent_at_ms) {
+            *spent_idr = (*spent_idr - attempt.amount_idr).max(0);
+        }
+        if !reference.is_empty() {
+            self.remember_failure(place, name, reference);
+        }
+        Ok(self.step(place, name, |it| {
+            it.change_attempt(|attempt| attempt.reference = reference.into());
+            it.end_as_failed(&fail.obstacle);
+        }))
+    }
+
+    pub(super) fn abandon(&mut self, place: Place, name: &PaymentName, number: u32) -> Decided {
+        let progress = self.progress(name);
+        if progress.attempt_in("abandoned", number).is_some() {
+            return Ok(replay(place, Answer::StepTaken));
+        }
+        if self.now_ms - progress.attempt_in("open", number).ok_or(STALE)?.sent_at_ms < ABANDON_AFTER_MS {
+            return Err("ATTEMPT_OPEN");
+        }
+        Ok(self.step(place, name, |it| {
+            it.end_attempt("abandoned");
+            it.obstacle = "abandoned".into();
+        }))
+    }
+
+    /// A repeat that still ends its attempt is no replay.
+    pub(super) fn record_payout(&mut self, place: Place, name: &PaymentName, paid: &RecordPayout) -> Reply {
+        let reference = Text::from(paid.reference.as_str());
+        let mut reverse = |stated| self.reverse(place, name, (&reference, ReversalKind::Refund, true), stated);
+        let reply = match paid.amount {
+            Some(Amount::AmountIdr(idr)) if paid.link > 0 => self.pay_by_link(place, name, &reference, idr),
+            Some(Amount::AmountIdr(idr)) => reverse(ReversedAmount::Part(idr)),
+            Some(Amount::TotalIdr(idr)) => reverse(ReversedAmount::Total(idr)),
+            None => reverse(ReversedAmount::Rest),
+        };
+        if !reply.answer.has_effect() {
+            return reply;
+        }
+        let ended = self.step_unless_repeated(place, name, |it| {
+            if it.attempt_in("open", paid.number).is_some() {
+                it.change_attempt(|attempt| attempt.reference = reference);
+                it.end_attempt("paid");
+            }
+            it.links = it.links.max(paid.link);
+        });
+        if reply.replayed && !ended.replayed { ended } else { reply }
+    }
+
+    pub(crate) fn paid_links(&self, name: &PaymentName) -> &[Text] {
+        self.payouts.paid_links.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// The link pays what was due when it was made. Unless that is still due, it is a reversal.
+    fn pay_by_link(&mut self, place: Place, name: &PaymentName, reference: &Text, amount_idr: i64) -> Reply {
+        if let Some(reply) = self.repeated_settlement(place, name, amount_idr, reference) {
+            return reply;
+        }
+        let (due_idr, known_links) = (self.refunds[name].due_idr(), self.paid_links(name).len());
+        if !self.paid_links(name).contains(reference) {
+            self.payouts.paid_links.entry(name.clone()).or_default().push(reference.clone());
+        }
+        if amount_idr <= due_idr && !self.has_reversal(name, reference) {
+            if amount_idr == due_idr {
+                self.settle(place, name, reference);
+            } else {
+                self.settle_part(place, name, reference, amount_idr);
+            }
+            return executed(place, Answer::RefundSettled);
+        }
+        let reply = self.reverse(place, name, (reference, ReversalKind::Refund, true), ReversedAmount::Part(amount_idr));
+        if reply.replayed || !reply.answer.has_effect() {
+            self.payouts.paid_links.entry(name.clone()).or_default().truncate(known_links);
+        }
+        reply
+    }
+}

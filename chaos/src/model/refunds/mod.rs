@@ -1,0 +1,296 @@
+//! Model rules for the payout of refunds: the refund policy, who pays a refund next, and a clerk's
+//! claims and retries.
+//!
+//! The log export names no callers. The model therefore takes all claims and entries to be one
+//! clerk's, all approvals to be another's, and the failure of an attempt to be a node's report.
+//! That is how a drill has them.
+
+mod approvals;
+mod attempts;
+mod failures;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use approvals::manual_entry;
+
+use super::ledger::{Ledger, Settled};
+use super::reply::{Answer, Reply, executed, refused, replay};
+use crate::history::{AttemptSeen, FailureSeen, PartSeen, PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
+use crate::proto::admin::{ManualEntry, RefundPolicy};
+use crate::proto::v1::{RefundPayer, RefundState};
+use crate::util::hash::Map;
+
+/// The leader tries again after these obstacles.
+const PASSING: [&str; 5] = ["low_balance", "not_settled", "not_received", "transfer_failed", "dry_run"];
+/// After these, the refund needs a payout link.
+const FOR_A_LINK: [&str; 6] =
+    ["method_not_refundable", "partial_not_supported", "window_closed", "gateway_rejected", "too_many_failures", "link_failed"];
+/// After these, it needs a clerk.
+const FOR_A_CLERK: [&str; 4] = ["not_confirmed", "books_differ", "payout_bounced", "abandoned"];
+
+/// A step's reply, or the reason of its refusal.
+type Decided = Result<Reply, &'static str>;
+
+/// What the ledger knows of payouts. Few payments have an entry in any of its maps.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Payouts {
+    policy: RefundPolicy,
+    /// The day of the latest attempt, and what counts against that day's cap.
+    spent: (i64, i64),
+    /// How often a settled refund fell due again without a correction.
+    pub(super) reopened: u64,
+    /// Without refunds whose progress is the default.
+    progress: Map<PaymentName, Progress>,
+    /// The references of each payment's disputes, open or not.
+    disputes: Map<PaymentName, Vec<Text>>,
+    failures: Map<PaymentName, Vec<FailureSeen>>,
+    /// The references of the payout links that have paid, even if they then bounced.
+    paid_links: Map<PaymentName, Vec<Text>>,
+    /// By the id that the entry will use.
+    approvals: Map<PaymentName, (ManualEntry, Settled)>,
+    /// Each method that the log has named. A payment holds its number, from 1.
+    methods: Vec<Text>,
+}
+
+/// How far the payout of one refund has come.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Progress {
+    /// The latest attempt, and the position at which it started.
+    attempt: Option<(AttemptSeen, Place)>,
+    pub(super) claim: Option<Claim>,
+    /// Why the last try did not pay it, or empty.
+    obstacle: Text,
+    /// Accepted attempts that failed since the last retry.
+    failures: u32,
+    /// The highest number of a payout link that may exist.
+    links: u32,
+    is_released: bool,
+    has_bounced: bool,
+    pub(super) parts: Vec<PartSeen>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Claim {
+    batch: Text,
+    /// What was due at the time.
+    pub(super) amount_idr: i64,
+    at: Settled,
+}
+
+static UNTRIED: Progress = Progress {
+    attempt: None,
+    claim: None,
+    obstacle: Text::new(),
+    failures: 0,
+    links: 0,
+    is_released: false,
+    has_bounced: false,
+    parts: Vec::new(),
+};
+
+impl Progress {
+    /// The refusal for whatever must wait until nobody is paying the refund.
+    pub(super) fn refusal_while_in_flight(&self) -> Option<&'static str> {
+        self.open_attempt().map(|_| "ATTEMPT_OPEN").or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
+    }
+
+    /// After a payout that only a clerk says has come back, a clerk must pay again.
+    pub(super) fn leave_to_clerk(&mut self) {
+        self.obstacle = "payout_bounced".into();
+    }
+}
+
+impl Payouts {
+    /// Returns 0 for no method.
+    pub(super) fn number_of_method(&mut self, method: Option<&Text>) -> u32 {
+        let Some(method) = method else { return 0 };
+        if !self.methods.contains(method) {
+            self.methods.push(method.clone());
+        }
+        (1..).zip(&self.methods).find_map(|(number, known)| (known == method).then_some(number)).expect("added above")
+    }
+
+    pub(super) fn forget(&mut self, name: &PaymentName) {
+        self.progress.remove(name);
+        self.disputes.remove(name);
+        self.failures.remove(name);
+        self.paid_links.remove(name);
+    }
+}
+
+impl Ledger {
+    pub(super) fn progress(&self, name: &PaymentName) -> &Progress {
+        self.payouts.progress.get(name).unwrap_or(&UNTRIED)
+    }
+
+    pub(super) fn change_progress(&mut self, name: &PaymentName, change: impl FnOnce(&mut Progress)) {
+        let mut progress = self.payouts.progress.remove(name).unwrap_or_default();
+        change(&mut progress);
+        if progress != UNTRIED {
+            self.payouts.progress.insert(name.clone(), progress);
+        }
+    }
+
+    /// The method with the number that a payment holds.
+    pub(crate) fn method(&self, number: u32) -> Option<&Text> {
+        self.payouts.methods.get(number.checked_sub(1)? as usize)
+    }
+
+    /// Settlements that bounced, or that more money due has reopened. The totals still count them.
+    pub(crate) const fn reopened_refunds(&self) -> u64 {
+        self.payouts.reopened
+    }
+
+    pub(super) fn set_refund_policy(&mut self, place: Place, policy: RefundPolicy) -> Reply {
+        let in_force = self.payouts.policy;
+        if policy == in_force {
+            return replay(place, Answer::StepTaken);
+        }
+        if policy.version <= in_force.version {
+            return refused(place, "POLICY_VERSION_REUSED", vec![]);
+        }
+        if policy.version - 1 > in_force.version {
+            return refused(place, "POLICY_VERSION_SKIPPED", vec![]);
+        }
+        self.payouts.policy = policy;
+        executed(place, Answer::StepTaken)
+    }
+
+    pub(super) fn take_refund_step(&mut self, place: Place, id: &PaymentName, step: &RefundStep) -> Reply {
+        self.decide_refund_step(place, id, step).unwrap_or_else(|reason| refused(place, reason, vec![]))
+    }
+
+    fn decide_refund_step(&mut self, place: Place, id: &PaymentName, step: &RefundStep) -> Decided {
+        if let RefundStep::Approve(entry) = step {
+            return Ok(self.approve(place, id, entry));
+        }
+        let name = &self.find_payment(id).ok_or("PAYMENT_UNKNOWN")?.0.clone();
+        match step {
+            RefundStep::OpenDispute(reference) => self.open_dispute(place, name, reference),
+            RefundStep::FailTransfer(reference) => self.fail_transfer(place, name, reference),
+            _ if !self.refunds.contains_key(name) => Err("REFUND_UNKNOWN"),
+            RefundStep::Claim(batch) => self.claim(place, name, batch),
+            RefundStep::Unclaim(batch) => {
+                Ok(self.step_unless_repeated(place, name, |it| drop(it.claim.take_if(|claim| claim.batch == **batch))))
+            }
+            RefundStep::Retry(_) => self.retry(place, name),
+            RefundStep::Abandon(number) => self.abandon(place, name, *number),
+            RefundStep::Defer(defer) => self.defer(place, name, defer),
+            RefundStep::Start(start) => self.start(place, name, start),
+            RefundStep::Resend(resend) => self.resend(place, name, *resend),
+            RefundStep::Accept(accept) => self.accept(place, name, accept),
+            RefundStep::Fail(fail) => self.fail_attempt(place, name, fail),
+            RefundStep::RecordPayout(paid) => Ok(self.record_payout(place, name, paid)),
+            RefundStep::SetPolicy(_) | RefundStep::Approve(_) => Err("INVALID_FIELD"),
+        }
+    }
+
+    /// A step that changes nothing is a replay, and names its own position.
+    fn step_unless_repeated(&mut self, place: Place, name: &PaymentName, change: impl FnOnce(&mut Progress)) -> Reply {
+        let before = self.progress(name).clone();
+        self.change_progress(name, change);
+        Reply { place, replayed: *self.progress(name) == before, answer: Answer::StepTaken }
+    }
+
+    fn claim(&mut self, place: Place, name: &PaymentName, batch: &str) -> Decided {
+        self.check_due(name)?;
+        let (progress, amount_idr) = (self.progress(name), self.refunds[name].amount_idr);
+        let is_own =
+            |claim: &&Claim| claim.batch == batch && claim.amount_idr == amount_idr && progress.open_attempt().is_none();
+        let own = progress.claim.as_ref().filter(is_own);
+        if let Some(reason) = progress.refusal_while_in_flight().filter(|_| own.is_none()) {
+            return Err(reason);
+        }
+        self.check_hold(name)?;
+        let answer = Answer::Claimed { amount_idr };
+        if let Some(claim) = own {
+            return Ok(replay(claim.at.place, answer));
+        }
+        let claim = Claim { batch: batch.into(), amount_idr, at: self.now(place) };
+        self.change_progress(name, |it| it.claim = Some(claim));
+        Ok(executed(place, answer))
+    }
+
+    fn retry(&mut self, place: Place, name: &PaymentName) -> Decided {
+        self.check_due(name)?;
+        self.progress(name).refusal_while_in_flight().map_or(Ok(()), Err)?;
+        Ok(self.step_unless_repeated(place, name, |it| (it.obstacle, it.failures, it.is_released) = (Text::new(), 0, true)))
+    }
+
+    fn check_due(&self, name: &PaymentName) -> Result<(), &'static str> {
+        if self.refunds[name].settled.is_none() { Ok(()) } else { Err("REFUND_UNKNOWN") }
+    }
+
+    /// The obstacle and the refusal, while nobody may send money for this payment.
+    fn hold_on_payout(&self, name: &PaymentName) -> Option<(&'static str, &'static str)> {
+        if self.is_recovery_open() {
+            return Some(("recovery_open", "RECOVERY_OPEN"));
+        }
+        self.open_disputes(name).next().map(|_| ("disputed", "PAYMENT_DISPUTED"))
+    }
+
+    fn check_hold(&self, name: &PaymentName) -> Result<(), &'static str> {
+        self.hold_on_payout(name).map_or(Ok(()), |(_, reason)| Err(reason))
+    }
+
+    fn is_automatic(&self, name: &PaymentName) -> bool {
+        let RefundPolicy { midtrans, xendit, .. } = self.payouts.policy;
+        (midtrans && name.gateway == "midtrans") || (xendit && name.gateway == "xendit")
+    }
+
+    /// Who takes the next step for a refund that is due and not in flight, and what is in its way.
+    fn next_payer(&self, name: &PaymentName) -> (RefundPayer, &str) {
+        if let Some((obstacle, _)) = self.hold_on_payout(name) {
+            return (RefundPayer::Nobody, obstacle);
+        }
+        let (refund, progress, policy) = (&self.refunds[name], self.progress(name), &self.payouts.policy);
+        let (stored, has_order) = (progress.obstacle.as_str(), refund.reason != RefundReason::OrderUnknown);
+        let link_payer = if policy.payout_links && has_order { RefundPayer::Portal } else { RefundPayer::Clerk };
+        let rules = [
+            (FOR_A_CLERK.contains(&stored), RefundPayer::Clerk, stored),
+            (!self.is_automatic(name), RefundPayer::Clerk, "automatic_off"),
+            (!has_order && !progress.is_released, RefundPayer::Clerk, "order_unknown"),
+            (refund.amount_idr > policy.daily_cap_idr, RefundPayer::Clerk, "above_daily_cap"),
+            (FOR_A_LINK.contains(&stored), link_payer, stored),
+            (self.exceeds_cap(refund.amount_idr), RefundPayer::Automatic, "daily_cap_reached"),
+        ];
+        let (_, payer, obstacle) = rules.into_iter().find(|rule| rule.0).unwrap_or((true, RefundPayer::Automatic, stored));
+        if policy.dry_run { (RefundPayer::Clerk, obstacle) } else { (payer, if obstacle == "dry_run" { "" } else { obstacle }) }
+    }
+
+    /// Whether the list of refunds to pay by hand offers this one, which is due.
+    pub(crate) fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
+        self.progress(name).refusal_while_in_flight().is_none() && self.next_payer(name).0 == RefundPayer::Clerk
+    }
+
+    /// What a node must show of the payout of this payment's refund, which exists.
+    pub(crate) fn payout_of(&self, name: &PaymentName) -> PayoutSeen {
+        let progress = self.progress(name);
+        let (state, (payer, obstacle)) = if self.refunds[name].settled.is_some() {
+            (RefundState::Paid, (RefundPayer::Nobody, ""))
+        } else if progress.open_attempt().is_some() {
+            (RefundState::InFlight, (RefundPayer::Automatic, ""))
+        } else if progress.claim.is_some() {
+            (RefundState::InFlight, (RefundPayer::Clerk, "claimed"))
+        } else {
+            match self.next_payer(name) {
+                next @ (RefundPayer::Portal, _) => (RefundState::NeedsDestination, next),
+                next => (if progress.has_bounced { RefundState::Bounced } else { RefundState::Due }, next),
+            }
+        };
+        PayoutSeen {
+            state,
+            payer,
+            obstacle: obstacle.into(),
+            method: self.method(self.payments[name].method).cloned().unwrap_or_default(),
+            attempt: progress.attempt.as_ref().map(|(attempt, _)| attempt.clone()),
+            claim: progress.claim.as_ref().map(|claim| (claim.batch.clone(), claim.amount_idr, claim.at.at_ms)),
+            parts: progress.parts.clone(),
+        }
+    }
+
+    /// Whether the refund can be as it is on a node that knows nothing of payouts.
+    pub(crate) fn is_payout_untouched(&self, name: &PaymentName) -> bool {
+        self.payouts.policy.version == 0 && !self.payouts.progress.contains_key(name)
+    }
+}

@@ -1,0 +1,70 @@
+//! The reversals of one payment, with the disputes around them and the undoing of one.
+//!
+//! The payment's id decides on these steps, because they depend on the cluster's feature level,
+//! which the buyer's plan does not know.
+
+use super::{Reversal, UNARY};
+use crate::history::{HistoryClosed, ProviderStep, Purpose, RefundStep, Request, ReversalKind, ReversedAmount, Text};
+use crate::traffic::Workload;
+use crate::traffic::charge::Charge;
+use crate::traffic::clerk::{BATCH, draw};
+
+/// The reference of a dispute that takes no money.
+const WON_DISPUTE: &str = "dispute-1";
+
+impl Workload {
+    /// Plays `reversals`. Returns whether one of them was undone, which needs `may_undo`.
+    pub(super) async fn reverse_all(
+        &self,
+        charge: &Charge,
+        reversals: &[Reversal],
+        may_undo: bool,
+    ) -> Result<bool, HistoryClosed> {
+        let has_steps = self.client.finds_refund_service().await;
+        let [drawn, _] = draw(0, &charge.payment);
+        let [is_disputed, is_late, is_undone, undoes_first] = [0, 1, 2, 3].map(|bit| has_steps && drawn >> bit & 1 == 1);
+        if is_disputed {
+            self.win_dispute(charge, is_late).await?;
+        }
+        for reversal in reversals {
+            // A dispute that is lost ends in a chargeback with its reference.
+            let is_lost_dispute = has_steps && reversal.kind == ReversalKind::Chargeback;
+            if is_lost_dispute && !is_late {
+                self.open_dispute(charge, &reversal.reference).await?;
+            }
+            self.reverse(charge, reversal).await?;
+            if is_lost_dispute && is_late {
+                self.open_dispute(charge, &reversal.reference).await?;
+            }
+        }
+        // A running total depends on the reversals before it, so those stay.
+        let are_parts = reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
+        let undone = if undoes_first && are_parts { reversals.first() } else { reversals.last() };
+        let Some(undone) = undone.filter(|_| is_undone && may_undo) else { return Ok(false) };
+        self.provider.statement.note_undone(charge, undone);
+        self.fail_transfer(charge, &undone.reference, undone.amount_idr).await?;
+        self.insist(Purpose::Duplicate, undone.report(charge), undone.way).await?;
+        Ok(true)
+    }
+
+    async fn open_dispute(&self, charge: &Charge, reference: &str) -> Result<(), HistoryClosed> {
+        self.insist_twice(Request::refund_step(&charge.payment, RefundStep::OpenDispute(reference.into()))).await
+    }
+
+    /// If the opening `is_late`, the ledger learns of the win first.
+    async fn win_dispute(&self, charge: &Charge, is_late: bool) -> Result<(), HistoryClosed> {
+        if !is_late {
+            self.open_dispute(charge, WON_DISPUTE).await?;
+            // A refund is held meanwhile.
+            self.insist(Purpose::Conflict, Request::refund_step(&charge.payment, RefundStep::Claim(BATCH.into())), UNARY)
+                .await?;
+        }
+        self.fail_transfer(charge, &WON_DISPUTE.into(), 0).await?;
+        if is_late { self.open_dispute(charge, WON_DISPUTE).await } else { Ok(()) }
+    }
+
+    async fn fail_transfer(&self, charge: &Charge, reference: &Text, amount_idr: i64) -> Result<(), HistoryClosed> {
+        self.book(charge, amount_idr, ProviderStep::TransferFailed { reference: reference.clone() })?;
+        self.insist_twice(Request::refund_step(&charge.payment, RefundStep::FailTransfer(reference.to_string()))).await
+    }
+}

@@ -1,0 +1,43 @@
+//! A clerk's very large wrong entry and its correction, each of which needs a second clerk.
+
+use super::UNARY;
+use crate::history::{HistoryClosed, OrderId, PaymentName, Purpose, RefundStep, Request};
+use crate::model::manual_entry;
+use crate::proto::admin::RefundPolicy;
+use crate::traffic::Workload;
+
+/// Far above any order, so that no other call of a drill needs an approval.
+const THRESHOLD_IDR: i64 = 100_000_000_000;
+/// The largest payment that the ledger takes.
+const AMOUNT_IDR: i64 = 1_000_000_000_000;
+/// An order that no buyer places.
+const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_bytes();
+
+/// Sets the first refund policy, and makes each entry before and after its approval. It does
+/// nothing unless the tool has the certificates of two clerks.
+///
+/// # Errors
+/// The history can no longer be written.
+pub(crate) async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed> {
+    if !market.client.has_second_clerk || !market.client.finds_refund_service().await {
+        return Ok(());
+    }
+    let policy = RefundPolicy { version: 1, second_clerk_above_idr: Some(THRESHOLD_IDR), ..RefundPolicy::default() };
+    market.insist_twice(Request::SetRefundPolicy(policy)).await?;
+    let payment = PaymentName { gateway: "manual".into(), payment_id: "m-large".into() };
+    market.provider.keep_from_clerk(&payment);
+    let approve = |request: &Request| {
+        let (payment, entry) = manual_entry(request).expect("it is a manual entry");
+        market.insist_twice(Request::refund_step(payment, RefundStep::Approve(entry)))
+    };
+
+    let wrong = Request::RecordPayment { payment: payment.clone(), order: ORDER, amount_idr: AMOUNT_IDR, details: None };
+    market.enter_wrongly(wrong.clone()).await?;
+    approve(&wrong).await?;
+    let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
+
+    let correction = Request::CorrectEntry { payment: payment.clone(), entry, reason: "mistyped".into() };
+    market.insist(Purpose::Conflict, correction.clone(), UNARY).await?;
+    approve(&correction).await?;
+    market.correct(&payment, entry).await
+}

@@ -1,0 +1,175 @@
+//! Mutations of claims, disputes, failed transfers and the leader's payouts (V1 to V11, V21).
+
+use stampede_chaos::proto::admin::ledger_event::Event;
+use stampede_chaos::proto::admin::refund_command::Command as Step;
+use stampede_chaos::proto::v1;
+
+use super::incidents::{assert_violates, in_payment, in_records};
+use super::*;
+use crate::fixtures::incidents::{PRICE_IDR, payment};
+use crate::fixtures::payouts::*;
+
+fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
+    let mut run = with_payouts(SEED, ORDERS, PER_ROUND);
+    alter(&mut run);
+    assert_violates(&verdict_of(&run), expected);
+}
+
+fn in_refund(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Refund)) {
+    in_records(run, case, |item| {
+        if let Item::Refund(refund) = item {
+            alter(refund);
+        }
+    });
+}
+
+fn is_refused_with(outcome: &Outcome, wanted: &str) -> bool {
+    matches!(outcome, Outcome::Refused { reason, .. } if reason == wanted)
+}
+
+fn drop_from_books(run: &mut Run, is_it: impl Fn(&ProviderEvent) -> bool) {
+    run.records.retain(|record| !matches!(record, Record::Provider(event) if is_it(event)));
+}
+
+#[test]
+fn run_with_every_course_of_a_payout_holds() {
+    let verdict = verdict_of(&with_payouts(SEED, ORDERS, PER_ROUND));
+    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+}
+
+#[test]
+fn v1_v7_failed_transfers_leave_no_record() {
+    let expected = [
+        ("V1", "FailTransfer(\"back-1\") of payment incident-1 is missing"),
+        ("V1", "the refund of payment incident-1 is stored as"),
+        ("V1", "reversal r-1 of payment incident-2 is missing"),
+        ("V6", "its records sum to"),
+        ("V7", "at the gateway, but has []"),
+    ];
+    violates(&expected[..2], |run| in_payment(run, BOUNCED, |payment| payment.failed_transfers.clear()));
+    violates(&expected[2..], |run| in_payment(run, WON_BACK, |payment| payment.failed_transfers.clear()));
+}
+
+#[test]
+fn v1_dispute_method_claim_and_attempt_are_lost() {
+    let expected = [
+        ("V1", "OpenDispute(\"d-1\") of payment incident-3 is missing"),
+        ("V1", "has the method None, but was reported with Some(\"qris\")"),
+        ("V1", "incident-4: claim differs"),
+        ("V1", "incident-5: attempt differs"),
+    ];
+    violates(&expected, |run| {
+        in_payment(run, DISPUTED, |payment| (payment.open_disputes, payment.method) = Default::default());
+        in_refund(run, CLAIMED, |refund| refund.claim = None);
+        in_refund(run, AUTOMATIC, |refund| refund.attempt = None);
+    });
+}
+
+#[test]
+fn v5_v7_bounced_refund_stays_settled() {
+    violates(&[("V5", "settled as back-1, which has failed"), ("V7", "paid out as back-2, but settled as back-1")], |run| {
+        in_refund(run, BOUNCED, |refund| refund.settled.as_mut().unwrap().reference = "back-1".into());
+    });
+}
+
+#[test]
+fn v5_void_stamp_of_an_undone_reversal_is_not_owed() {
+    violates(&[("V5", "but its refund is Some((20000, SellerFault))")], |run| {
+        in_refund(run, WON_BACK, |refund| (refund.returned_idr, refund.parts) = Default::default());
+    });
+}
+
+#[test]
+fn v6_bounced_settlement_leaves_the_count() {
+    violates(&[("V6", "its records sum to")], |run| {
+        ledger::in_scans(run, |items| {
+            let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
+            header.totals.as_mut().unwrap().refunds_settled -= 1;
+        });
+    });
+}
+
+#[test]
+fn v7_transfer_fails_only_in_the_ledger() {
+    violates(&[("V7", "has the failed transfer r-1 in the ledger, but not at the gateway")], |run| {
+        drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferFailed { .. }));
+    });
+}
+
+#[test]
+fn v7_part_that_was_never_paid_out() {
+    violates(&[("V7", "a part of the refund of payment incident-2 is settled as back-1")], |run| {
+        drop_from_books(run, |event| event.payment == payment(WON_BACK) && matches!(event.step, ProviderStep::PaidOut { .. }));
+    });
+}
+
+#[test]
+fn v7_v9_reversal_without_a_call_or_a_transfer() {
+    violates(&[("V9", "no client sent the command"), ("V7", "had the reversals [] at the gateway")], |run| {
+        drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferAccepted { .. }));
+    });
+}
+
+#[test]
+fn v8_repeat_is_refused_for_another_reason_than_the_failure() {
+    violates(&[("V8", "with REFUND_REUSED")], |run| {
+        let Outcome::Refused { reason, .. } = &mut answer(run, 0, |it| is_refused_with(it, "TRANSFER_FAILED")).outcome else {
+            unreachable!()
+        };
+        *reason = "REFUND_REUSED".into();
+    });
+}
+
+#[test]
+fn v8_repeated_failure_takes_effect_again() {
+    violates(&[("V8", "each reported as the first execution")], |run| {
+        let is_repeat = |outcome: &Outcome| matches!(outcome, Outcome::Written(Written { receipt, answer: WriteAnswer::TransferFailed(_) }) if receipt.replayed);
+        let receipt = &mut written(answer(run, 0, is_repeat)).receipt;
+        (receipt.replayed, receipt.place.log_index) = (false, receipt.place.log_index + 1);
+    });
+}
+
+#[test]
+fn v9_claim_that_no_clerk_sent() {
+    violates(&[("V9", "no client sent the command")], |run| {
+        for record in &mut run.records {
+            if let Record::Invoke(Invoke { request: Request::Refund { step, .. }, .. }) = record
+                && **step == Step::Claim("rival".into())
+            {
+                **step = Step::Claim("other".into());
+            }
+        }
+    });
+}
+
+#[test]
+fn v11_two_clerks_hold_one_claim() {
+    violates(&[("V11", "the log gives: refused: REFUND_CLAIMED")], |run| {
+        let outcome = &mut answer(run, 0, |it| is_refused_with(it, "REFUND_CLAIMED")).outcome;
+        let Outcome::Refused { place: Some(place), term, .. } = *outcome else { unreachable!() };
+        let receipt = Receipt { place, replayed: false, term };
+        *outcome = Outcome::Written(Written { receipt, answer: WriteAnswer::Claimed { amount_idr: PRICE_IDR } });
+    });
+}
+
+#[test]
+fn v11_refund_in_flight_is_shown_as_due() {
+    violates(&[("V11", "payment incident-5: state differs")], |run| {
+        let is_it = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) if seen.payment == payment(AUTOMATIC));
+        let Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) = &mut answer(run, 0, is_it).outcome else {
+            unreachable!()
+        };
+        seen.refund.as_mut().unwrap().payout.as_mut().unwrap().state = v1::RefundState::Due;
+    });
+}
+
+#[test]
+fn v21_watcher_misses_a_failure_or_a_step() {
+    for is_missed in [|it: &Event| matches!(it, Event::TransferFailed(_)), |it: &Event| matches!(it, Event::RefundStep(_))] {
+        violates(&[("V21", "differ from the log's")], |run| {
+            for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
+                entry.events.retain(|event| !event.event.as_ref().is_some_and(is_missed));
+            }
+        });
+    }
+}
