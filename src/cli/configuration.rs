@@ -49,6 +49,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
             node::read_gateway_secrets(&loaded.config)?;
             node::read_certificates(&loaded.config)?;
             node::midtrans_status(&loaded.config)?;
+            node::check_gateway_files(&loaded.config)?;
             for warning in loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)) {
                 note!("warning: {warning}");
             }

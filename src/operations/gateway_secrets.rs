@@ -1,11 +1,12 @@
-//! Loader for the files of payment gateways: their secrets, and the CAs of Midtrans' status API.
+//! Loader for the files of payment gateways: their secrets, and the CAs of their APIs.
 
 use std::path::Path;
 
-use super::config::Gateways;
+use super::config::{GatewayApi, Gateways};
 use crate::input;
 use crate::limits::GATEWAY_SECRETS_MAX;
-use crate::transport::gateways::{Secret, Secrets, StatusClient};
+use crate::transport::gateways::endpoint::Endpoint;
+use crate::transport::gateways::{Secret, Secrets, SnapKey, StatusClient};
 
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.
@@ -22,22 +23,46 @@ pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
 /// # Errors
 /// There is no usable CA.
 pub fn midtrans_status(gateways: &Gateways) -> Result<Option<StatusClient>, String> {
-    let Gateways { midtrans_status_url: url, midtrans_status_address: address, .. } = gateways;
+    Ok(endpoint(gateways.midtrans_api())?.map(|endpoint| StatusClient { endpoint }))
+}
+
+/// Builds the client of a gateway's API, if one is configured.
+pub(super) fn endpoint(api: GatewayApi<'_>) -> Result<Option<Endpoint>, String> {
+    let GatewayApi { url: (url_key, url), address: (_, address), ca_file: (ca_key, ca_file), .. } = api;
     if url.is_empty() {
-        return Ok((!address.is_empty()).then(|| StatusClient::through_proxy(address)));
+        return Ok((!address.is_empty()).then(|| Endpoint::through_proxy(address)));
     }
-    let Some(path) = &gateways.midtrans_ca_file else {
-        let no_cas = |why| format!("gateways.midtrans_status_url: cannot use the system's CA certificates: {why}");
-        return StatusClient::over_https(url, None).map(Some).map_err(no_cas);
+    let Some(path) = ca_file else {
+        let no_cas = |why| format!("{url_key}: cannot use the system's CA certificates: {why}");
+        return Endpoint::over_https(url, None).map(Some).map_err(no_cas);
     };
-    let unusable = |why: &dyn std::fmt::Display| format!("gateways.midtrans_ca_file: cannot use {}: {why}", path.display());
+    let unusable = |why: &dyn std::fmt::Display| format!("{ca_key}: cannot use {}: {why}", path.display());
     let pem = std::fs::read(path).map_err(|error| unusable(&error))?;
-    StatusClient::over_https(url, Some(&pem)).map(Some).map_err(|why| unusable(&why))
+    Endpoint::over_https(url, Some(&pem)).map(Some).map_err(|why| unusable(&why))
+}
+
+/// Xendit accepts an old and a new key at the same time, so a rotation needs only one here.
+pub(super) fn xendit_api_key(gateways: &Gateways) -> Result<Option<Secret>, String> {
+    let (key, Some(path)) = gateways.xendit_api().key_file else { return Ok(None) };
+    match input::content_lines(&read_text(key, path)?).collect::<Vec<_>>()[..] {
+        [secret] => Ok(Some(Secret::new(secret))),
+        ref lines => Err(format!("{key}: {} must contain 1 secret, but has {}", path.display(), lines.len())),
+    }
+}
+
+pub(super) fn snap_keys(gateways: &Gateways) -> Result<Vec<SnapKey>, String> {
+    let (key, Some(path)) = ("gateways.midtrans_snap_key_file", &gateways.midtrans_snap_key_file) else {
+        return Ok(Vec::new());
+    };
+    SnapKey::from_pem(&read_text(key, path)?).map_err(|why| format!("{key}: cannot use {}: {why}", path.display()))
+}
+
+fn read_text(key: &str, path: &Path) -> Result<String, String> {
+    input::read_file(path).map_err(|error| format!("{key}: cannot read {}: {error}", path.display()))
 }
 
 fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
-    let shown = path.display();
-    let text = input::read_file(path).map_err(|error| format!("{key}: cannot read {shown}: {error}"))?;
+    let (shown, text) = (path.display(), read_text(key, path)?);
     let secrets: Vec<Secret> = input::content_lines(&text).map(Secret::new).collect();
     if secrets.is_empty() || secrets.len() > GATEWAY_SECRETS_MAX {
         let count = secrets.len();
@@ -58,7 +83,12 @@ mod tests {
             midtrans_status_address: String::new(),
             midtrans_fee_max_idr: 0,
             midtrans_polls_per_second: 0,
+            midtrans_snap_key_file: None,
             xendit_tokens_file: None,
+            xendit_api_url: String::new(),
+            xendit_api_key_file: None,
+            xendit_ca_file: None,
+            xendit_api_address: String::new(),
             tls: true,
             tls_dir: None,
         }
@@ -77,6 +107,17 @@ mod tests {
         assert_eq!(read_text("one\ntwo").unwrap().midtrans.len(), 2);
         assert_eq!(read_text("\u{feff}# saved on Windows\r\none\r\ntwo\r\n").unwrap().midtrans.len(), 2);
         assert!(read(&none()).unwrap().is_empty());
+    }
+
+    #[test]
+    fn xendit_has_exactly_one_api_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let gateways = Gateways { xendit_api_key_file: Some(directory.path().join("key")), ..none() };
+        for (text, is_valid) in [("# live\nhush\n", true), ("", false), ("hush\nhush2", false)] {
+            std::fs::write(directory.path().join("key"), text).unwrap();
+            let read = xendit_api_key(&gateways);
+            assert!(matches!(read, Ok(Some(_))) == is_valid && !format!("{read:?}").contains("hush"), "{read:?}");
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use super::{Config, ConfigError, Gateways};
+use super::{Config, ConfigError, GatewayApi};
 use crate::input::endpoint;
 use crate::limits::MEMBERS_MAX;
 use crate::transport::security::TlsMode;
@@ -18,7 +18,6 @@ pub(super) fn check(config: &Config) -> Result<Vec<String>, ConfigError> {
     check_members(config, &mut problems);
     check_gateways(config, &mut problems);
     check_tls(config, &mut problems);
-    check_midtrans_url(&config.gateways, &mut problems);
     let warnings = check_listeners(config, &mut problems);
     if problems.is_empty() { Ok(warnings) } else { Err(ConfigError { problems }) }
 }
@@ -71,36 +70,36 @@ fn check_members(config: &Config, problems: &mut Vec<String>) {
     }
 }
 
-fn check_midtrans_url(gateways: &Gateways, problems: &mut Vec<String>) {
-    let has_url = !gateways.midtrans_status_url.is_empty();
-    if has_url && gateways.midtrans_keys_file.is_none() {
-        problems.push("gateways.midtrans_status_url requires gateways.midtrans_keys_file, which is not set".to_owned());
-    }
-    if has_url && !gateways.midtrans_status_address.is_empty() {
-        problems.push("gateways.midtrans_status_url and gateways.midtrans_status_address are both set: remove one".to_owned());
-    }
-    if !has_url && gateways.midtrans_status_address.is_empty() && gateways.midtrans_polls_per_second > 0 {
+fn check_gateways(config: &Config, problems: &mut Vec<String>) {
+    let gateways = &config.gateways;
+    let (midtrans, xendit) = (gateways.midtrans_api(), gateways.xendit_api());
+    check_api(config, &midtrans, problems);
+    check_api(config, &xendit, problems);
+    if !midtrans.is_set() && gateways.midtrans_polls_per_second > 0 {
         problems.push("gateways.midtrans_polls_per_second requires gateways.midtrans_status_url, which is not set".to_owned());
     }
-    if !has_url && gateways.midtrans_ca_file.is_some() {
-        problems.push("gateways.midtrans_ca_file requires gateways.midtrans_status_url, which is not set".to_owned());
+    if !xendit.is_set() && gateways.xendit_api_key_file.is_some() {
+        problems.push("gateways.xendit_api_key_file requires gateways.xendit_api_url, which is not set".to_owned());
     }
 }
 
-fn check_gateways(config: &Config, problems: &mut Vec<String>) {
-    let address = &config.gateways.midtrans_status_address;
-    if address.is_empty() {
-        return;
+fn check_api(config: &Config, api: &GatewayApi<'_>, problems: &mut Vec<String>) {
+    let GatewayApi { url: (url_key, url), address: (address_key, address), ca_file, key_file, secret } = *api;
+    for (key, _) in [api.address, api.url].into_iter().filter(|(_, value)| !value.is_empty() && key_file.1.is_none()) {
+        problems.push(format!("{key} requires {}, which is not set", key_file.0));
     }
-    if config.gateways.midtrans_keys_file.is_none() {
-        problems.push("gateways.midtrans_status_address requires gateways.midtrans_keys_file, which is not set".to_owned());
+    if !url.is_empty() && !address.is_empty() {
+        problems.push(format!("{url_key} and {address_key} are both set: remove one"));
+    }
+    if url.is_empty() && ca_file.1.is_some() {
+        problems.push(format!("{} requires {url_key}, which is not set", ca_file.0));
     }
     let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
     let is_here = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    if !is_here && !config.security.insecure {
+    if !address.is_empty() && !is_here && !config.security.insecure {
         problems.push(format!(
-            "gateways.midtrans_status_address is {address}, which is not a loopback address, so the server key would be sent \
-             unencrypted: use gateways.midtrans_status_url or a proxy on 127.0.0.1, or set security.insecure = true and keep the network private"
+            "{address_key} is {address}, which is not a loopback address, so the {secret} would be sent unencrypted: use \
+             {url_key} or a proxy on 127.0.0.1, or set security.insecure = true and keep the network private"
         ));
     }
 }
@@ -118,7 +117,7 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
     let listen = &config.listen;
     let mut listeners =
         vec![("client", listen.client), ("peer", listen.peer), ("admin", listen.admin), ("metrics", listen.metrics)];
-    if config.gateways.midtrans_keys_file.is_some() || config.gateways.xendit_tokens_file.is_some() {
+    if config.gateways.has_webhooks() {
         listeners.push(("webhook", listen.webhook));
     }
     let mut taken: Vec<(&str, SocketAddr)> = Vec::new();

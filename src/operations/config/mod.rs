@@ -8,6 +8,7 @@
 //! Settings that must always be identical on all nodes are replicated, not configured.
 
 mod check;
+mod gateways;
 mod layers;
 mod print;
 mod profile;
@@ -19,6 +20,7 @@ mod value;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+pub(crate) use gateways::GatewayApi;
 pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};

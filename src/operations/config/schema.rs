@@ -269,7 +269,11 @@ sections! {
         /// If wrong: genuine notifications are rejected as forged, and buyers who have paid get no
         /// stamps until the notifications are redelivered.
         midtrans_keys_file: Option<PathBuf> = Kind::OptionalPath;
-        /// Midtrans' API, which confirms each payment before it is recorded:
+        /// PEM file with Midtrans' public key, which signs its BI-SNAP notifications.
+        /// If wrong: those notifications are rejected as forged, and buyers who have paid get no
+        /// stamps until they are redelivered.
+        midtrans_snap_key_file: Option<PathBuf> = Kind::OptionalPath;
+        /// Midtrans' API, which confirms each payment before it is recorded, and pays refunds:
         /// `https://api.midtrans.com` or `https://api.sandbox.midtrans.com`. If neither this nor
         /// `midtrans_status_address` is set, notifications are trusted without confirmation.
         /// If wrong: notifications of paid charges are not recorded, and that host gets the server
@@ -296,6 +300,21 @@ sections! {
         /// If wrong: the effect is the same as with wrong Midtrans keys. Anyone who knows a token
         /// can report any payment.
         xendit_tokens_file: Option<PathBuf> = Kind::OptionalPath;
+        /// Xendit's API, which pays refunds and makes payout links: `https://api.xendit.co`.
+        /// If wrong: Xendit's refunds stay due, no payout link is made, and that host gets the API
+        /// key.
+        xendit_api_url: String = Kind::OptionalHttpsUrl;
+        /// File with the one secret key for that API.
+        /// If wrong: Xendit's refunds stay due. Anyone who knows the key can pay out the balance.
+        xendit_api_key_file: Option<PathBuf> = Kind::OptionalPath;
+        /// PEM file with the only CAs to trust for `xendit_api_url`, read at startup. If empty, the
+        /// system's CAs are trusted. The container image has none.
+        /// If wrong: Xendit's refunds stay due, and no payout link is made.
+        xendit_ca_file: Option<PathBuf> = Kind::OptionalPath;
+        /// Alternative to `xendit_api_url`: a proxy on this machine that takes plain HTTP and
+        /// connects to Xendit over TLS. It must not repeat or hold back a request.
+        /// If wrong: Xendit's refunds stay due while that address does not respond.
+        xendit_api_address: String = Kind::OptionalAddress;
         /// Whether the webhook port serves HTTPS if there is a certificate for it. Turn it off
         /// behind a proxy that ends TLS and forwards plain HTTP.
         /// If wrong: notifications do not arrive, or Xendit's token crosses the network in
@@ -305,6 +324,26 @@ sections! {
         /// If empty, the port uses the certificate in `security.tls_dir`.
         /// If wrong: a gateway that does not trust the certificate delivers nothing.
         tls_dir: Option<PathBuf> = Kind::OptionalPath;
+    }
+
+    /// Pace of automatic refunds, which `stampede settings set` turns on. Use the same values on
+    /// all nodes. See docs/finance/automatic-refunds.md.
+    refunds: Refunds {
+        /// Time limit for a call to a gateway. A request without an answer is looked up, and is
+        /// sent again only if the gateway still lacks it after twice this time.
+        /// If wrong: if shorter than a gateway takes to list a refund that it has received, a
+        /// refund can be paid twice. If too long, refunds wait after a change of leader.
+        request_timeout: Duration = millis(limits::REFUND_REQUEST_TIMEOUT_MS_DEFAULT, 100, 2 * MINUTE_MS);
+        /// Wait before a refund that could not be paid is tried again. It doubles with each try, up
+        /// to 16 times this value.
+        /// If wrong: if too short, a lack of balance fills the log with failed attempts. If too
+        /// long, buyers wait after the cause has gone.
+        retry_interval: Duration = millis(limits::REFUND_RETRY_INTERVAL_MS_DEFAULT, 10, 60 * MINUTE_MS);
+        /// How many refunds per second the leader works on at each gateway. Each takes up to three
+        /// calls.
+        /// If wrong: if too high, a gateway may throttle the merchant, and with it the confirmation
+        /// of payments. If too low, a backlog takes long.
+        per_second: u64 = Kind::Integer { default: Some(limits::REFUNDS_PER_SECOND_DEFAULT), min: 1, max: limits::REFUNDS_PER_SECOND_MAX };
     }
 
     /// Scheduled backups and the audit archive. Use the same values on all nodes.

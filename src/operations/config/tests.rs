@@ -281,6 +281,23 @@ fn midtrans_status_address_must_be_loopback_unless_insecure() {
 }
 
 #[test]
+fn xendit_api_needs_its_key_and_one_safe_way_to_reach_it() {
+    let (key, url) = ("xendit_api_key_file = 'key'", "xendit_api_url = 'https://xendit.example'");
+    let (proxy, remote) = ("xendit_api_address = '127.0.0.1:8443'", "xendit_api_address = '10.0.0.1:8443'");
+    let problems = |keys: &[&str]| problems_of(&format!("[gateways]\n{}", keys.join("\n"))).join("\n");
+    assert_eq!([problems(&[key, url, "xendit_ca_file = 'ca'"]), problems(&[key, proxy])], ["", ""]);
+    for (keys, problem) in [
+        (&[url][..], "gateways.xendit_api_url requires gateways.xendit_api_key_file"),
+        (&[key], "gateways.xendit_api_key_file requires gateways.xendit_api_url"),
+        (&[key, proxy, "xendit_ca_file = 'ca'"], "gateways.xendit_ca_file requires gateways.xendit_api_url"),
+        (&[key, url, proxy], "are both set"),
+        (&[key, remote], "the API key would be sent unencrypted"),
+    ] {
+        assert!(problems(keys).contains(problem), "{keys:?}: {}", problems(keys));
+    }
+}
+
+#[test]
 fn profile_sets_the_timing_and_explicit_keys_win() {
     assert_eq!(with_flags(&[]).unwrap().config.raft.timing(), Profile::Local.timing());
     for profile in Profile::ALL {

@@ -21,6 +21,7 @@ mod leases;
 mod observe;
 mod ports;
 mod protection;
+mod refunds;
 mod reload;
 mod repair;
 mod scrub;
@@ -40,6 +41,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 use self::ports::Ports;
 use self::protection::Protection;
 pub use self::protection::read_certificates;
+pub(crate) use self::refunds::check_gateway_files;
 pub(crate) use self::repair::Ended;
 use self::repair::Repairer;
 pub(super) use self::settings::members;
@@ -115,6 +117,7 @@ pub(crate) async fn run_once(
         protection: Protection::watch(config)?,
         serial_keys: read_keys(config)?,
         midtrans_status: midtrans_status(config)?,
+        xendit_api: refunds::xendit_api(config)?,
     };
     tracing::info!(event = "node_starting", node = config.node.id, version = env!("CARGO_PKG_VERSION"), "starting");
     let features = super::build::features().join(",");
@@ -184,6 +187,7 @@ struct Secrets {
     serial_keys: KeyRing,
     protection: Protection,
     midtrans_status: Option<gateways::StatusClient>,
+    xendit_api: Option<gateways::endpoint::Endpoint>,
 }
 
 /// # Errors

@@ -29,12 +29,12 @@ use crate::operations::support::NodeInternals;
 use crate::operations::telemetry::LogControl;
 use crate::storage::StorageError;
 use crate::transport::admin::Admin;
-use crate::transport::gateways::http::serve_with_shared_secrets;
+use crate::transport::gateways::http::{self as webhooks, WebhookServer};
 use crate::transport::gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics};
 use crate::transport::peer_service::Peers;
 use crate::transport::security::Port;
 use crate::transport::server::serve_peer_service;
-use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client};
+use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client_with_links};
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -76,6 +76,7 @@ impl Ports {
         let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close_peers.subscribe());
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
+        let apis = super::refunds::apis(&secrets);
         let edge = Handler::start_with_keys(running.node.clone(), secrets.serial_keys, running.on_storage_error());
         let edge = edge.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
@@ -85,6 +86,8 @@ impl Ports {
         // elsewhere or is retried.
         let _ = edge.meet_all_series().await;
         start_watchers(config, running, &edge, &metrics, &close_outer);
+        let refunds = (edge.clone(), apis, notices.refunds.clone());
+        let refunder = super::refunds::start(config, running, refunds, clients, wait_for(close_outer.subscribe()));
 
         let mut outer = JoinSet::new();
         let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
@@ -93,13 +96,19 @@ impl Ports {
         let client = Listener { public_url, ..grpc(client, Port::Grpc) };
         let admin = Listener { local, ..grpc(admin, Port::Grpc) };
         let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
-        let served = serve_client(client, edge.clone(), calls.clone(), signals(&close_outer));
+        let served = serve_client_with_links(client, edge.clone(), refunder.clone(), calls.clone(), signals(&close_outer));
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
-        if !protection.gateway_secrets.load().is_empty() {
+        if config.gateways.has_webhooks() {
             let listener = protection.webhook(bind("webhook", listen.webhook).await?, config);
-            let (midtrans, secrets) =
-                (midtrans_settings(config, running, secrets.midtrans_status), protection.gateway_secrets.clone());
-            let served = serve_with_shared_secrets(listener, edge.clone(), secrets, midtrans, notices, close_outer.subscribe());
+            let server = WebhookServer {
+                handler: edge.clone(),
+                secrets: protection.gateway_secrets.clone(),
+                snap_keys: protection.snap_keys.clone(),
+                midtrans: midtrans_settings(config, running, secrets.midtrans_status),
+                links: Some(refunder),
+                metrics: notices,
+            };
+            let served = webhooks::serve(listener, server, close_outer.subscribe());
             let served = async {
                 served.await;
                 ("webhook", Ok(()))
@@ -170,6 +179,7 @@ fn start_watchers(
     tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
     tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
     tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
+    observe::start_refund_survey(running, metrics.figures.clone(), wait_for(close_outer.subscribe()));
     let scrubber = running.node.ledger().scrubber();
     tokio::spawn(super::scrub::run(scrubber, running.on_storage_error(), wait_for(close_outer.subscribe())));
     let (node, closed) = (running.node.clone(), wait_for(close_outer.subscribe()));

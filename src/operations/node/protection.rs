@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::net::{TcpListener, UnixListener};
 
 use super::read_gateway_secrets;
@@ -17,7 +17,7 @@ use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::metrics::{Reloaded, SecurityStats};
 use crate::operations::{gateway_secrets, tls_dir};
-use crate::transport::gateways::SharedSecrets;
+use crate::transport::gateways::{Secret, SharedSecrets, SharedSnapKeys, SnapKey};
 use crate::transport::security::{Acceptor, Access, Dialer, HttpsCertificate, Port, Tls};
 use crate::transport::{ClusterNode, Listener};
 
@@ -41,8 +41,17 @@ pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
     Ok(SecurityStats::new(node.map(|node| Tls::new(node, config.security.tls)), webhook))
 }
 
+/// Reads the key of Xendit's API, and those of Midtrans' SNAP notifications.
+pub(super) fn read_gateway_keys(config: &Config) -> Result<(Option<Secret>, Vec<SnapKey>), Failure> {
+    gateway_secrets::xendit_api_key(&config.gateways)
+        .and_then(|api_key| Ok((api_key, gateway_secrets::snap_keys(&config.gateways)?)))
+        .map_err(|problem| Failure::new(Code::Configuration, problem, "write the key as shown in the gateway's dashboard"))
+}
+
 pub(super) struct Protection {
     pub(super) gateway_secrets: SharedSecrets,
+    pub(super) xendit_api_key: Arc<ArcSwapOption<Secret>>,
+    pub(super) snap_keys: SharedSnapKeys,
     pub(super) stats: Arc<SecurityStats>,
 }
 
@@ -50,20 +59,30 @@ impl Protection {
     /// Reads the files, and reloads them for as long as the runtime lives.
     pub(super) fn watch(config: &Config) -> Result<Self, Failure> {
         let gateways = config.gateways.clone();
-        let secret_files =
-            Files::new([&gateways.midtrans_keys_file, &gateways.xendit_tokens_file].into_iter().flatten().cloned());
+        let secret_files = [
+            &gateways.midtrans_keys_file,
+            &gateways.midtrans_snap_key_file,
+            &gateways.xendit_tokens_file,
+            &gateways.xendit_api_key_file,
+        ];
+        let secret_files = Files::new(secret_files.into_iter().flatten().cloned());
         let in_folder =
             |folder: &Option<PathBuf>| folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at));
         let (node_files, webhook_files) = (in_folder(&config.security.tls_dir), in_folder(&gateways.tls_dir));
         let hangups = reload::hangups()?;
         let gateway_secrets = SharedSecrets::new(Arc::new(read_gateway_secrets(config)?).into());
+        let (api_key, snap_keys) = read_gateway_keys(config)?;
+        let (xendit_api_key, snap_keys) =
+            (Arc::new(ArcSwapOption::from_pointee(api_key)), Arc::new(ArcSwap::from_pointee(snap_keys)));
         let stats = Arc::new(read_certificates(config)?);
 
-        let secrets = gateway_secrets.clone();
+        let (secrets, api_key, snap) = (gateway_secrets.clone(), xendit_api_key.clone(), snap_keys.clone());
         reload::watch(Reloaded::GatewaySecrets, secret_files, hangups, stats.clone(), move || {
-            let new = gateway_secrets::read(&gateways)?;
+            let (new, new_api_key) = (gateway_secrets::read(&gateways)?, gateway_secrets::xendit_api_key(&gateways)?);
             let (files, midtrans, xendit) = (Reloaded::GatewaySecrets.name(), new.midtrans.len(), new.xendit.len());
+            snap.store(Arc::new(gateway_secrets::snap_keys(&gateways)?));
             secrets.store(Arc::new(new));
+            api_key.store(new_api_key.map(Arc::new));
             tracing::info!(
                 event = "reloaded",
                 files,
@@ -87,7 +106,7 @@ impl Protection {
                 Ok(())
             });
         }
-        Ok(Self { gateway_secrets, stats })
+        Ok(Self { gateway_secrets, xendit_api_key, snap_keys, stats })
     }
 
     pub(super) fn dialer(&self) -> Dialer {

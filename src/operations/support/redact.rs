@@ -28,7 +28,8 @@ impl Redactor {
     /// Redacts only secrets.
     pub(super) fn for_secrets(config: &Config) -> Self {
         let mut known = BTreeMap::new();
-        let gateways = [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file];
+        let gateways =
+            [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file, &config.gateways.xendit_api_key_file];
         for file in gateways.into_iter().flatten().chain([&config.serials.key_file]).chain(&config.serials.more_key_files) {
             known.extend(secrets_in(file).into_iter().map(|secret| (secret, SECRET.to_owned())));
         }
@@ -111,11 +112,16 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     if !config.backup.target.is_empty() {
         add_path(places, Path::new(&config.backup.target), "backup.target");
     }
-    places.entry(config.gateways.midtrans_status_url.clone()).or_insert_with(|| "<gateways.midtrans_status_url>".to_owned());
+    for (key, url) in [config.gateways.midtrans_api().url, config.gateways.xendit_api().url] {
+        places.entry(url.to_owned()).or_insert_with(|| format!("<{key}>"));
+    }
     let files = [
         ("gateways.midtrans_keys_file", &config.gateways.midtrans_keys_file),
         ("gateways.midtrans_ca_file", &config.gateways.midtrans_ca_file),
         ("gateways.xendit_tokens_file", &config.gateways.xendit_tokens_file),
+        ("gateways.midtrans_snap_key_file", &config.gateways.midtrans_snap_key_file),
+        ("gateways.xendit_api_key_file", &config.gateways.xendit_api_key_file),
+        ("gateways.xendit_ca_file", &config.gateways.xendit_ca_file),
         ("gateways.tls_dir", &config.gateways.tls_dir),
         ("security.tls_dir", &config.security.tls_dir),
         ("listen.local_socket", &config.listen.local_socket),

@@ -12,6 +12,7 @@ use super::{ServeError, Signals, standard_services};
 use crate::limits;
 use crate::proto;
 use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
+use crate::proto::v1::payout_link_service_server::PayoutLinkServiceServer;
 use crate::proto::v1::receipt_service_server::ReceiptServiceServer;
 use crate::proto::v1::stamp_service_server::StampServiceServer;
 use crate::transport::admission::load_shed::{LoadShed, NodeCallbacks};
@@ -21,6 +22,7 @@ use crate::transport::connection::shutdown::stopped;
 use crate::transport::connection::{http1, protocols};
 use crate::transport::drill_ledger::{self, PerDrill};
 use crate::transport::errors::of_library;
+use crate::transport::gateways::refunds::{Apis, PayoutLinks, Refunder, Settings};
 use crate::transport::handler::Handler;
 use crate::transport::issuance::Issuance;
 use crate::transport::issuance::stamps::PublicUrl;
@@ -31,6 +33,7 @@ use crate::transport::security::Remote;
 
 const ISSUANCE: &str = "/stampede.v1.IssuanceService/";
 const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
+const PAYOUT_LINKS: &str = "/stampede.v1.PayoutLinkService/";
 const RECEIPTS: &str = "/stampede.v1.ReceiptService/";
 const STAMPS: &str = "/stampede.v1.StampService/";
 
@@ -45,9 +48,20 @@ pub async fn serve_client<N: LedgerNode>(
     calls: Arc<CallMetrics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
-    let listener = listener.into();
+    let refunder = Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
+    serve_client_with_links(listener.into(), handler, refunder, calls, signals).await
+}
+
+/// Like [`serve_client`], for a node that can call the gateways to make payout links.
+pub(crate) async fn serve_client_with_links<N: LedgerNode>(
+    listener: Listener,
+    handler: Handler<N>,
+    refunder: Arc<Refunder<N>>,
+    calls: Arc<CallMetrics>,
+    signals: Signals,
+) -> Result<(), ServeError> {
     let rest = Arc::new(Rest::of_client_port(listener.access.clone()).map_err(ServeError::Reflection)?);
-    let grpc = Arc::new(grpc_services(&listener, handler, &calls, &signals)?);
+    let grpc = Arc::new(grpc_services(&listener, handler, refunder, &calls, &signals)?);
     let in_rest = {
         let grpc = grpc.clone();
         move |request: Request<Incoming>, remote: &Remote| {
@@ -76,6 +90,7 @@ pub async fn serve_client<N: LedgerNode>(
 fn grpc_services<N: LedgerNode>(
     listener: &Listener,
     handler: Handler<N>,
+    refunder: Arc<Refunder<N>>,
     calls: &Arc<CallMetrics>,
     signals: &Signals,
 ) -> Result<impl Fn(Request<Body>, &Remote) -> CallResponse + Send + Sync + use<N>, ServeError> {
@@ -85,6 +100,8 @@ fn grpc_services<N: LedgerNode>(
     let stamps = LoadShed::new(accepting!(stamps, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
     let receipts = ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
     let receipts = LoadShed::new(accepting!(receipts, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
+    let links = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls: calls.clone() });
+    let links = LoadShed::new(accepting!(links, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
         let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
         accepting!(service, limits::CLIENT_MESSAGE_BYTES_MAX).max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
@@ -104,6 +121,7 @@ fn grpc_services<N: LedgerNode>(
         match request.uri().path() {
             SUBMIT_STREAM => Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
             path if path.starts_with(ISSUANCE) => call(request),
+            path if path.starts_with(PAYOUT_LINKS) => links.call(request),
             path if path.starts_with(RECEIPTS) => receipts.call(request),
             path if path.starts_with(STAMPS) => {
                 if let Some(url) = public_url.clone().or_else(|| PublicUrl::of(&request, remote)) {

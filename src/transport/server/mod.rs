@@ -32,6 +32,7 @@ use crate::transport::peer_service::Peers;
 use crate::transport::security::Guarded;
 pub use admin::serve_admin;
 pub use client::serve_client;
+pub(crate) use client::serve_client_with_links;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_server::*;

@@ -6,6 +6,7 @@ mod distance;
 mod midtrans_https;
 mod moving;
 mod process;
+mod refunds;
 mod serial_key;
 
 use std::process::Output;

@@ -1,0 +1,49 @@
+//! Keys of the section `gateways` that belong together.
+
+use std::path::Path;
+
+use super::Gateways;
+
+/// The keys that say how one gateway's API is called, each with its name.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct GatewayApi<'a> {
+    pub(crate) url: (&'static str, &'a str),
+    pub(crate) address: (&'static str, &'a str),
+    pub(crate) ca_file: (&'static str, Option<&'a Path>),
+    pub(crate) key_file: (&'static str, Option<&'a Path>),
+    /// The gateway's term for what that file holds.
+    pub(crate) secret: &'static str,
+}
+
+impl GatewayApi<'_> {
+    pub(crate) const fn is_set(&self) -> bool {
+        !self.url.1.is_empty() || !self.address.1.is_empty()
+    }
+}
+
+impl Gateways {
+    pub(crate) fn midtrans_api(&self) -> GatewayApi<'_> {
+        GatewayApi {
+            url: ("gateways.midtrans_status_url", &self.midtrans_status_url),
+            address: ("gateways.midtrans_status_address", &self.midtrans_status_address),
+            ca_file: ("gateways.midtrans_ca_file", self.midtrans_ca_file.as_deref()),
+            key_file: ("gateways.midtrans_keys_file", self.midtrans_keys_file.as_deref()),
+            secret: "server key",
+        }
+    }
+
+    pub(crate) fn xendit_api(&self) -> GatewayApi<'_> {
+        GatewayApi {
+            url: ("gateways.xendit_api_url", &self.xendit_api_url),
+            address: ("gateways.xendit_api_address", &self.xendit_api_address),
+            ca_file: ("gateways.xendit_ca_file", self.xendit_ca_file.as_deref()),
+            key_file: ("gateways.xendit_api_key_file", self.xendit_api_key_file.as_deref()),
+            secret: "API key",
+        }
+    }
+
+    /// Whether the webhook port is opened.
+    pub(crate) const fn has_webhooks(&self) -> bool {
+        self.midtrans_keys_file.is_some() || self.midtrans_snap_key_file.is_some() || self.xendit_tokens_file.is_some()
+    }
+}

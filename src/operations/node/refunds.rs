@@ -1,0 +1,60 @@
+//! Start of a node's automatic refunds, with the gateways' APIs that it is configured for.
+
+use std::sync::Arc;
+
+use tokio::runtime::Handle;
+
+use super::protection::read_gateway_keys;
+use super::{RunningNode, Secrets};
+use crate::operations::config::Config;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::gateway_secrets;
+use crate::storage::LedgerStore as _;
+use crate::transport::gateways::endpoint::Endpoint;
+use crate::transport::gateways::refunds::{Apis, RefundMetrics, Refunder, Settings};
+use crate::transport::{ClusterNode, Handler};
+
+/// Reads the gateways' files that no other check of a configuration reads.
+pub(crate) fn check_gateway_files(config: &Config) -> Result<(), Failure> {
+    read_gateway_keys(config).and_then(|_| xendit_api(config)).map(drop)
+}
+
+pub(super) fn xendit_api(config: &Config) -> Result<Option<Endpoint>, Failure> {
+    gateway_secrets::endpoint(config.gateways.xendit_api()).map_err(|problem| {
+        Failure::new(Code::Configuration, problem, "set gateways.xendit_ca_file to a PEM file of CA certificates")
+    })
+}
+
+pub(super) fn apis(secrets: &Secrets) -> Apis {
+    let protection = &secrets.protection;
+    Apis {
+        midtrans: secrets.midtrans_status.as_ref().map(|it| (it.endpoint.clone(), protection.gateway_secrets.clone())),
+        xendit: secrets.xendit_api.clone().map(|endpoint| (endpoint, protection.xendit_api_key.clone())),
+    }
+}
+
+/// Runs the leader's task until `closed` completes. It runs among the clients, so that a rush of
+/// refunds does not take the threads of consensus.
+pub(super) fn start(
+    config: &Config,
+    running: &RunningNode,
+    (handler, apis, metrics): (Handler<ClusterNode>, Apis, Arc<RefundMetrics>),
+    clients: &Handle,
+    closed: impl Future<Output = ()> + Send + 'static,
+) -> Arc<Refunder<ClusterNode>> {
+    let (node, keys) = (running.node.clone(), &config.refunds);
+    let settings =
+        Settings { request_timeout: keys.request_timeout, retry_interval: keys.retry_interval, per_second: keys.per_second };
+    let refunder = Refunder::new(handler, apis, settings, metrics);
+    let task = Arc::clone(&refunder).run(move || {
+        let status = node.status();
+        (node.ledger().view(), status.leads().then_some(status.term))
+    });
+    clients.spawn(async {
+        tokio::select! {
+            () = task => {}
+            () = closed => {}
+        }
+    });
+    refunder
+}
