@@ -5,26 +5,15 @@
 
 use std::ops::Range;
 
-use serde::{Deserialize, Serialize};
-
+use super::movement::{Movement, Way};
 use super::problem::Problem;
-use super::statement::{Entry, Movement, key_of};
+use super::recorded::{Kind, Recorded};
+use super::returns::{self, Returns};
+use super::rows::Rows;
+use super::statement::{Entry, key_of};
+use crate::domain::{FeatureLevel, OrderId};
 use crate::input::gateway::{Source, parse_own_order};
 use crate::limits::STATEMENT_TIME_TOLERANCE_MS;
-
-/// A payment in the ledger.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Recorded {
-    pub(super) gateway: String,
-    pub(super) payment_id: String,
-    pub(super) amount_idr: i64,
-    pub(super) at_ms: i64,
-    /// Its refund is settled, or it has a reversal.
-    pub(super) is_refunded: bool,
-    pub(super) aliases: Vec<String>,
-    /// The sum of its reversals.
-    pub(super) reversed_idr: i64,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -52,8 +41,17 @@ pub(super) struct Finding<'a> {
     pub(super) verdict: Verdict,
     pub(super) entry: Option<&'a Entry>,
     pub(super) recorded: Option<&'a Recorded>,
-    /// Why an operator has to look. A missing payment without one can be recorded.
+    /// Why an operator has to look.
     pub(super) problem: Option<Problem>,
+    pub(super) next: Option<String>,
+    /// The ids under which a missing payment without a problem is recorded, its name first.
+    pub(super) ids: Vec<String>,
+}
+
+impl<'a> Finding<'a> {
+    const fn new(verdict: Verdict, entry: Option<&'a Entry>, recorded: Option<&'a Recorded>, problem: Option<Problem>) -> Self {
+        Self { verdict, entry, recorded, problem, next: None, ids: Vec::new() }
+    }
 }
 
 /// What holds for the whole statement.
@@ -63,36 +61,9 @@ pub(super) struct Scope {
     pub(super) period: Range<i64>,
     /// The smallest refund that names no payment. It may be of any payment that is not smaller.
     pub(super) unplaced_refund_idr: Option<i64>,
-    /// The ledger recognises a payment by [`Entry::linked_ids`].
-    pub(super) links_ids: bool,
-}
-
-/// The rows of one order.
-struct Rows<'a> {
-    payments: Vec<&'a Entry>,
-    reversals: Vec<&'a Entry>,
-}
-
-impl<'a> Rows<'a> {
-    /// Leaves out the rows that overlapping exports repeat, and attempts that were never paid.
-    fn distinct(entries: &'a [Entry]) -> Self {
-        let was_paid = |entry: &Entry| {
-            entries.iter().any(|it| it.movement.is_payment() && it.transaction.is_some() && it.transaction == entry.transaction)
-        };
-        let mut rows: Vec<&Entry> = Vec::new();
-        for entry in entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry)) {
-            let is_repeat = |seen: &&Entry| {
-                seen.is_same_charge(entry)
-                    && !seen.contradicts(entry)
-                    && seen.movement.is_payment() == entry.movement.is_payment()
-            };
-            if !rows.iter().any(is_repeat) {
-                rows.push(entry);
-            }
-        }
-        let (payments, reversals) = rows.into_iter().partition(|entry| entry.movement.is_payment());
-        Self { payments, reversals }
-    }
+    /// The cluster's. A payment has other ids from level 1 on, and a second transaction of an order
+    /// id has a name from level 2 on.
+    pub(super) level: FeatureLevel,
 }
 
 /// The payments of one order that have no counterpart yet.
@@ -110,21 +81,41 @@ impl<'a> Unpaired<'a> {
             let recorded = self.ledger.remove(at);
             let problem = (recorded.amount_idr != entry.amount_idr).then_some(Problem::AmountsDiffer);
             let verdict = if problem.is_some() { Verdict::Differs } else { Verdict::Matches };
-            findings.push(Finding { verdict, entry: Some(*entry), recorded: Some(recorded), problem });
+            findings.push(Finding::new(verdict, Some(*entry), Some(recorded), problem));
             false
         });
         findings
     }
 }
 
+/// Only a UUID is surely spelled in a statement as in its notification.
+fn is_uuid(id: &&String) -> bool {
+    OrderId::parse(id).is_ok()
+}
+
 impl Entry {
-    fn is_same_charge(&self, other: &Self) -> bool {
-        self.key.is_some() && self.key == other.key
+    /// Midtrans' id of the transaction, if the ledger can be searched for it.
+    fn transaction_id(&self) -> Option<&String> {
+        self.transaction.as_ref().filter(is_uuid)
     }
 
-    fn contradicts(&self, other: &Self) -> bool {
-        self.is_same_charge(other) && (self.amount_idr, &self.transaction) != (other.amount_idr, &other.transaction)
+    /// Whether the ledger shows that another transaction paid `recorded`.
+    fn is_other_transaction(&self, recorded: &Recorded) -> bool {
+        let mut known = recorded.aliases.iter().filter(is_uuid).peekable();
+        self.transaction_id().is_some_and(|own| known.peek().is_some() && known.all(|id| !id.eq_ignore_ascii_case(own)))
     }
+
+    fn is_after(&self, recorded: &Recorded) -> bool {
+        recorded.at_ms < self.time.start - STATEMENT_TIME_TOLERANCE_MS
+    }
+}
+
+/// One order in the statement and in the ledger.
+struct Order<'a> {
+    id: &'a str,
+    entries: &'a [Entry],
+    ledger: &'a [Recorded],
+    rows: Rows<'a>,
 }
 
 impl Scope {
@@ -132,9 +123,19 @@ impl Scope {
         recorded.gateway == self.source.name()
     }
 
+    fn has_same_transaction(&self, entry: &Entry, recorded: &Recorded) -> bool {
+        let is_its = |own: &String| recorded.ids().any(|id| id.eq_ignore_ascii_case(own));
+        self.is_ours(recorded) && entry.transaction.as_ref().is_some_and(is_its)
+    }
+
+    fn has_same_name(&self, entry: &Entry, recorded: &Recorded) -> bool {
+        let is_its = |id: &String| entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id);
+        self.is_ours(recorded) && recorded.ids().any(is_its)
+    }
+
+    /// Several of Midtrans' transactions can share an order id. A refund's row may have its own.
     fn has_same_id(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        let mut ids = std::iter::once(&recorded.payment_id).chain(&recorded.aliases);
-        self.is_ours(recorded) && ids.any(|id| entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id))
+        self.has_same_name(entry, recorded) && (entry.movement.is_transfer() || !entry.is_other_transaction(recorded))
     }
 
     /// Whether it has the form of Midtrans' charge ids of this order, which a statement shows as
@@ -146,191 +147,164 @@ impl Scope {
 
     /// Pairs a row whose id in the ledger cannot be known.
     fn is_same_money(&self, order: &str, entry: &Entry, recorded: &Recorded) -> bool {
-        let is_alike =
-            entry.amount_idr == recorded.amount_idr && (recorded.at_ms - entry.at_ms).abs() <= STATEMENT_TIME_TOLERANCE_MS;
+        let is_near = !entry.is_after(recorded) && recorded.at_ms < entry.time.end + STATEMENT_TIME_TOLERANCE_MS;
+        let is_alike = entry.amount_idr == recorded.amount_idr && is_near && !entry.is_other_transaction(recorded);
         entry.notified_as.is_none() && self.is_ours(recorded) && !self.is_charge_of(order, recorded) && is_alike
     }
 
-    pub(super) fn compare<'a>(&self, order: &str, entries: &'a [Entry], ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
-        let rows = Rows::distinct(entries);
-        let mut unpaired = Unpaired { rows: rows.payments.clone(), ledger: ledger.iter().collect() };
-        let mut findings = unpaired.pair(|entry, recorded| self.has_same_id(entry, recorded));
-        findings.extend(unpaired.pair(|entry, recorded| self.is_same_money(order, entry, recorded)));
-        findings.extend(unpaired.rows.iter().map(|entry| self.missing_in_ledger(order, entry, &rows, &unpaired.ledger)));
-        findings.extend(self.check_reversals(&rows.reversals, !rows.payments.is_empty(), ledger));
-        findings.extend(unpaired.ledger.iter().filter_map(|recorded| self.missing_at_gateway(recorded, &rows.reversals)));
+    pub(super) fn compare<'a>(&self, id: &'a str, entries: &'a [Entry], ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
+        let order = Order { id, entries, ledger, rows: Rows::of(entries, ledger) };
+        let mut unpaired = Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
+        let mut findings = unpaired.pair(|entry, recorded| self.has_same_transaction(entry, recorded));
+        findings.extend(unpaired.pair(|entry, recorded| self.has_same_id(entry, recorded)));
+        findings.extend(unpaired.pair(|entry, recorded| self.is_same_money(id, entry, recorded)));
+        let (owned, ownerless) = self.assign_returns(&order, &findings);
+        let returns_of = |recorded: &Recorded| {
+            ledger.iter().position(|it| std::ptr::eq(it, recorded)).map_or(&[][..], |at| owned[at].as_slice())
+        };
+        for finding in &mut findings {
+            if finding.verdict == Verdict::Matches
+                && finding.recorded.is_some_and(|it| returns_of(it).iter().all(|it| it.is_link()))
+            {
+                self.check_still_paid(&order, finding);
+            }
+        }
+        findings.extend(unpaired.rows.iter().map(|entry| self.missing_in_ledger(&order, entry, &unpaired.ledger)));
+        for (payment, rows) in ledger.iter().zip(&owned) {
+            findings.extend(Returns { payment, rows }.differences().into_iter().map(|(entry, problem, next)| Finding {
+                next: Some(next),
+                ..Finding::new(Verdict::Differs, Some(entry), Some(payment), Some(problem))
+            }));
+        }
+        let is_partial =
+            |it: &&Entry| it.takes_money() && (it.movement == Movement::PartlyReversed || it.way == Way::PartialRefund);
+        let is_whole = ownerless.iter().any(|it| it.movement == Movement::Reversed);
+        let partial = ownerless.into_iter().find(is_partial).filter(|_| order.rows.payments.is_empty() && !is_whole);
         findings
+            .extend(partial.map(|it| Finding::new(Verdict::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))));
+        findings.extend(unpaired.ledger.iter().filter_map(|recorded| self.missing_at_gateway(recorded, returns_of(recorded))));
+        findings
+    }
+
+    /// Returns the index of the payment that a row of returned money names.
+    fn named_by(&self, entry: &Entry, ledger: &[Recorded]) -> Option<usize> {
+        let has_transfer = |it: &Recorded| entry.transfer.as_ref().is_some_and(|key| it.transfer(key).is_some());
+        let by_owner = ledger.iter().position(|it| entry.owner.as_ref().is_some_and(|owner| *owner == it.name()));
+        by_owner
+            .or_else(|| ledger.iter().position(|it| has_transfer(it) || self.has_same_transaction(entry, it)))
+            .or_else(|| ledger.iter().position(|it| self.has_same_id(entry, it)))
+    }
+
+    /// Returns the rows of returned money of each payment in the ledger, and those of none.
+    fn assign_returns<'a>(&self, order: &Order<'a>, pairs: &[Finding<'a>]) -> (Vec<Vec<&'a Entry>>, Vec<&'a Entry>) {
+        let (mut owned, mut ownerless) = (vec![Vec::<&Entry>::new(); order.ledger.len()], Vec::new());
+        let row_of =
+            |at: usize| pairs.iter().find(|it| it.recorded.is_some_and(|it| std::ptr::eq(it, &order.ledger[at])))?.entry;
+        let (named, unnamed): (Vec<_>, Vec<_>) = order
+            .rows
+            .returns
+            .iter()
+            .map(|entry| (*entry, self.named_by(entry, order.ledger)))
+            .partition(|(_, at)| at.is_some());
+        for (entry, named) in named.into_iter().chain(unnamed) {
+            let is_its_row = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
+            let may_be_its = |at: &usize| {
+                let recorded = &order.ledger[*at];
+                let is_free = entry.movement.is_transfer() || row_of(*at).is_none() || is_its_row(at);
+                self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
+            };
+            let has_room = |at: &usize| {
+                let taken_idr =
+                    owned[*at].iter().filter(|it| it.takes_money()).map(|it| it.amount_idr).fold(0, i64::saturating_add);
+                order.ledger[*at].reversed_idr() + order.ledger[*at].by_hand_idr - taken_idr >= entry.amount_idr
+            };
+            let candidates = || (0..order.ledger.len()).filter(may_be_its);
+            match named
+                .or_else(|| candidates().find(is_its_row))
+                .or_else(|| candidates().find(has_room))
+                .or_else(|| candidates().next())
+            {
+                Some(at) => owned[at].push(entry),
+                None => ownerless.push(entry),
+            }
+        }
+        (owned, ownerless)
+    }
+
+    fn may_have_unplaced_refund(&self, entry: &Entry) -> bool {
+        self.unplaced_refund_idr.is_some_and(|idr| idr <= entry.amount_idr)
+    }
+
+    /// Reports a paid row whose payment the ledger has wholly reversed, if the statement should
+    /// show that. Otherwise it may only be older than the reversal.
+    fn check_still_paid(&self, order: &Order<'_>, finding: &mut Finding<'_>) {
+        let (Some(entry), Some(recorded)) = (finding.entry, finding.recorded) else { return };
+        let Some(last) = recorded.reversals().last().filter(|_| recorded.reversed_idr() >= recorded.amount_idr) else { return };
+        // A chargeback comes weeks after its payment, and Midtrans then changes the row's status.
+        let changes_status = self.source == Source::Midtrans && last.kind == Kind::Chargeback;
+        let was_paid_again = order.entries.iter().any(|it| it.movement == Movement::Denied && it.is_same_charge(entry));
+        let should_show = last.at_ms < self.period.end || changes_status || was_paid_again;
+        if should_show && entry.movement != Movement::Refunding && !self.may_have_unplaced_refund(entry) {
+            (finding.verdict, finding.problem) = (Verdict::Differs, Some(Problem::ReversedOnlyInLedger));
+            finding.next = Some(returns::undo_if_confirmed(recorded, last));
+        }
+    }
+
+    /// Whether the row is surely other money than `recorded`, which has its order id. The time or a
+    /// row of its own must bear the ids out.
+    fn is_second_transaction(&self, order: &Order<'_>, entry: &Entry, recorded: &Recorded) -> bool {
+        let has_row = || order.entries.iter().any(|it| self.has_same_transaction(it, recorded));
+        self.has_same_name(entry, recorded) && entry.is_other_transaction(recorded) && (entry.is_after(recorded) || has_row())
     }
 
     /// Decides whether a row without a payment in the ledger may be recorded. The first problem
     /// that applies is reported.
-    fn missing_in_ledger<'a>(&self, order: &str, entry: &'a Entry, rows: &Rows<'_>, unpaired: &[&'a Recorded]) -> Finding<'a> {
+    fn missing_in_ledger<'a>(&self, order: &Order<'a>, entry: &'a Entry, unpaired: &[&'a Recorded]) -> Finding<'a> {
+        let links_ids = self.level >= FeatureLevel::ONE;
+        let is_second =
+            self.level >= FeatureLevel::TWO && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
+        let is_name_taken = !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
         // Only another charge that was recorded before this one was paid is surely other money.
-        let is_earlier = |it: &Recorded| self.is_charge_of(order, it) && it.at_ms < entry.at_ms - STATEMENT_TIME_TOLERANCE_MS;
-        let other = unpaired.iter().copied().find(|recorded| !is_earlier(recorded));
-        let has_certain_id = entry.notified_as.is_some() || (self.links_ids && !entry.linked_ids.is_empty());
+        let is_earlier = |it: &Recorded| self.is_charge_of(order.id, it) && entry.is_after(it);
+        let other = unpaired.iter().copied().find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
+        // The first transaction takes the order id as its name, so the others wait for a second run.
+        let shares_id = |it: &&Entry| {
+            let are_apart = links_ids && it.transaction_id().zip(entry.transaction_id()).is_some_and(|(a, b)| a != b);
+            !std::ptr::eq(*it, entry) && it.is_same_charge(entry) && !(are_apart && (is_second || entry.location < it.location))
+        };
+        let may_be_its = |it: &&Entry| {
+            it.takes_money()
+                && self.named_by(it, order.ledger).is_none_or(|at| {
+                    self.has_same_name(entry, &order.ledger[at]) && !self.has_same_transaction(it, &order.ledger[at])
+                })
+        };
+        let ids: Vec<_> = match (&entry.notified_as, entry.transaction_id().filter(|_| links_ids)) {
+            (Some(_), Some(transaction)) if is_second => vec![transaction.to_ascii_lowercase()],
+            (Some(id), transaction) => [id.clone()].into_iter().chain(transaction.map(|id| id.to_ascii_lowercase())).collect(),
+            (None, _) => entry.linked_ids.iter().filter(|_| links_ids).cloned().collect(),
+        };
         let checks = [
-            (!rows.reversals.is_empty(), Problem::MoneyReturned),
-            (self.unplaced_refund_idr.is_some_and(|idr| idr <= entry.amount_idr), Problem::UnplacedRefund),
-            (rows.payments.iter().any(|it| it.contradicts(entry)), Problem::DuplicateId),
-            (other.is_some(), Problem::PossibleDuplicate),
+            (entry.movement == Movement::Unknown, Problem::UnknownType),
+            (entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_be_its), Problem::MoneyReturned),
+            (self.may_have_unplaced_refund(entry), Problem::UnplacedRefund),
+            (order.rows.payments.iter().any(shares_id), Problem::DuplicateId),
+            (other.is_some() || is_name_taken, Problem::PossibleDuplicate),
             (entry.movement == Movement::Captured, Problem::NotSettled),
-            (!has_certain_id, Problem::UncertainId),
+            (ids.is_empty(), Problem::UncertainId),
         ];
         let problem = checks.into_iter().find_map(|(applies, problem)| applies.then_some(problem));
-        Finding { verdict: Verdict::MissingInLedger, entry: Some(entry), recorded: other, problem }
+        Finding {
+            ids: if problem.is_none() { ids } else { Vec::new() },
+            ..Finding::new(Verdict::MissingInLedger, Some(entry), other, problem)
+        }
     }
 
     /// Reports a payment without a row, if the statement should have had one.
-    fn missing_at_gateway<'a>(&self, recorded: &'a Recorded, reversals: &[&Entry]) -> Option<Finding<'a>> {
-        // Midtrans replaces a payment's row by its refund.
-        let is_replaced = reversals.iter().any(|entry| self.has_same_id(entry, recorded));
+    fn missing_at_gateway<'a>(&self, recorded: &'a Recorded, returns: &[&Entry]) -> Option<Finding<'a>> {
+        // A payment's row may show only that it was returned.
+        let is_its = |it: &&Entry| self.has_same_transaction(it, recorded) || self.has_same_id(it, recorded);
+        let is_replaced = returns.iter().any(|it| is_its(it) || !it.movement.is_transfer());
         let is_expected = self.is_ours(recorded) && self.period.contains(&recorded.at_ms) && !is_replaced;
-        let problem = Some(Problem::NotInStatement);
-        is_expected.then_some(Finding { verdict: Verdict::MissingAtGateway, entry: None, recorded: Some(recorded), problem })
-    }
-
-    /// Each reversal needs one in the ledger, or a settled refund of its own.
-    fn check_reversals<'a>(&self, reversals: &[&'a Entry], has_paid_row: bool, ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
-        let named = |entry: &Entry| ledger.iter().find(|recorded| self.has_same_id(entry, recorded));
-        let is_spare =
-            |it: &&Recorded| self.is_ours(it) && it.is_refunded && !reversals.iter().any(|entry| self.has_same_id(entry, it));
-        let mut spare_refunds = ledger.iter().filter(is_spare);
-        let returned: i64 =
-            reversals.iter().filter(|entry| entry.movement == Movement::Reversed).map(|entry| entry.amount_idr).sum();
-        let reversed: i64 = ledger
-            .iter()
-            .filter(|it| self.is_ours(it))
-            .map(|it| if it.is_refunded && it.reversed_idr == 0 { it.amount_idr } else { it.reversed_idr })
-            .sum();
-        let check = |entry: &&'a Entry| {
-            let recorded = named(entry)
-                .or_else(|| spare_refunds.next())
-                .or_else(|| ledger.iter().find(|it| self.is_ours(it) && !it.is_refunded));
-            let (verdict, problem) = match recorded {
-                Some(recorded) if !recorded.is_refunded => (Verdict::Differs, Problem::ReversalNotRecorded),
-                _ if (1..returned).contains(&reversed) && entry.movement == Movement::Reversed => {
-                    (Verdict::Differs, Problem::ReversalTooSmall)
-                }
-                None if entry.movement == Movement::PartlyReversed && !has_paid_row => {
-                    (Verdict::MissingInLedger, Problem::PartlyReturned)
-                }
-                _ => return None,
-            };
-            Some(Finding { verdict, entry: Some(*entry), recorded, problem: Some(problem) })
-        };
-        reversals.iter().filter_map(check).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Verdict::{Differs, Matches, MissingAtGateway, MissingInLedger};
-    use super::*;
-
-    const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
-    const NOON: i64 = 1_790_000_000_000;
-
-    fn entry(source: Source, id: &str, movement: Movement, amount_idr: i64) -> Entry {
-        let notified_as = parse_own_order(id).map(|_| id.to_owned());
-        Entry {
-            row: 2,
-            movement,
-            amount_idr,
-            at_ms: NOON,
-            notified_as,
-            linked_ids: Vec::new(),
-            key: Some(key_of(source, id)),
-            transaction: Some("t".into()),
-        }
-    }
-
-    fn recorded(name: &str) -> Recorded {
-        let (gateway, payment_id) = name.split_once('/').unwrap();
-        Recorded {
-            gateway: gateway.into(),
-            payment_id: payment_id.into(),
-            amount_idr: 20_000,
-            at_ms: NOON,
-            is_refunded: false,
-            aliases: Vec::new(),
-            reversed_idr: 0,
-        }
-    }
-
-    /// Returns each verdict, and whether it needs an operator.
-    fn verdicts(source: Source, entries: &[Entry], ledger: &[Recorded]) -> Vec<(Verdict, bool)> {
-        Scope { source, period: NOON..NOON + 1, unplaced_refund_idr: None, links_ids: true }
-            .compare(ORDER, entries, ledger)
-            .iter()
-            .map(|it| (it.verdict, it.problem.is_some()))
-            .collect()
-    }
-
-    #[test]
-    fn midtrans_payment_is_recorded_only_if_it_cannot_count_twice() {
-        let row = |suffix, movement, amount| entry(Source::Midtrans, &format!("{ORDER}{suffix}"), movement, amount);
-        let (paid, returned, ours) = (
-            || row("", Movement::Paid, 20_000),
-            || row("", Movement::Reversed, 20_000),
-            || recorded(&format!("midtrans/{ORDER}")),
-        );
-        let (matches, to_record, withheld) = ((Matches, false), (MissingInLedger, false), (MissingInLedger, true));
-        for (entries, ledger, wanted) in [
-            (vec![paid()], vec![ours()], vec![matches]),
-            (vec![paid(), paid()], vec![], vec![to_record]),
-            (vec![row("-2", Movement::Paid, 20_000)], vec![Recorded { at_ms: 5, ..ours() }], vec![to_record]),
-            (vec![row("-2", Movement::Paid, 20_000)], vec![Recorded { at_ms: NOON + 5, ..ours() }], vec![withheld]),
-            (vec![paid(), row("-2", Movement::Paid, 20_000)], vec![ours()], vec![matches, to_record]),
-            (
-                vec![paid()],
-                vec![Recorded { at_ms: 5, ..recorded("midtrans/0f6e7c1a-0000-4000-8000-000000000001") }],
-                vec![withheld],
-            ),
-            (vec![paid()], vec![recorded("midtrans/foreign-1")], vec![withheld, (MissingAtGateway, true)]),
-            (vec![paid(), row("", Movement::Denied, 20_000)], vec![], vec![withheld]),
-            (
-                vec![paid(), Entry { transaction: Some("u".into()), ..row("", Movement::Denied, 20_000) }],
-                vec![],
-                vec![to_record],
-            ),
-            (vec![paid(), Entry { transaction: Some("u".into()), ..paid() }], vec![ours()], vec![matches, withheld]),
-            (vec![row("", Movement::PartlyReversed, 20_000)], vec![], vec![withheld]),
-            (
-                vec![returned()],
-                vec![ours(), Recorded { is_refunded: true, at_ms: 5, ..recorded(&format!("midtrans/{ORDER}-2")) }],
-                vec![(Differs, true)],
-            ),
-            (vec![row("_a", Movement::Paid, 20_000)], vec![recorded("midtrans/foreign-1")], vec![matches]),
-            (vec![row("_a", Movement::Paid, 20_000)], vec![], vec![withheld]),
-            (vec![paid()], vec![recorded("manual/1")], vec![withheld]),
-            (vec![paid(), returned()], vec![], vec![withheld]),
-            (vec![paid(), row("", Movement::Paid, 2_000)], vec![], vec![withheld, withheld]),
-            (vec![row("", Movement::Captured, 20_000)], vec![], vec![withheld]),
-            (vec![row("", Movement::Paid, 2_000)], vec![ours()], vec![(Differs, true)]),
-            (vec![returned()], vec![ours()], vec![(Differs, true)]),
-            (vec![returned()], vec![Recorded { is_refunded: true, ..ours() }], vec![]),
-            (vec![returned()], vec![Recorded { is_refunded: true, reversed_idr: 20_000, ..ours() }], vec![]),
-            (vec![returned()], vec![Recorded { is_refunded: true, reversed_idr: 5_000, ..ours() }], vec![(Differs, true)]),
-            (vec![], vec![ours(), recorded("xendit/1")], vec![(MissingAtGateway, true)]),
-            (vec![], vec![Recorded { at_ms: NOON - 1, ..ours() }], vec![]),
-        ] {
-            assert_eq!(verdicts(Source::Midtrans, &entries, &ledger), wanted, "{entries:?} {ledger:?}");
-        }
-    }
-
-    #[test]
-    fn xendit_payment_matches_without_its_prefix_or_by_its_amount() {
-        let row = |id| entry(Source::Xendit, id, Movement::Paid, 20_000);
-        let earlier = |name| Recorded { at_ms: NOON - 2 * STATEMENT_TIME_TOLERANCE_MS, ..recorded(name) };
-        let verdicts = |entries: &[Entry], ledger: &[Recorded]| verdicts(Source::Xendit, entries, ledger);
-        assert_eq!(verdicts(&[row("5b0c1d52-7f3e")], &[earlier("xendit/ewc_5b0c1d52-7f3e")]), [(Matches, false)]);
-        let next_day = Recorded { at_ms: NOON + 24 * STATEMENT_TIME_TOLERANCE_MS, ..recorded("xendit/1476") };
-        assert_eq!(verdicts(&[row("57fb")], &[next_day]), [(MissingInLedger, true)]);
-        assert_eq!(verdicts(&[row("57fb")], &[earlier("xendit/1476")]), [(MissingInLedger, true)]);
-        assert_eq!(
-            verdicts(&[row("57fb"), row("57fc")], &[recorded("xendit/1476")]),
-            [(Matches, false), (MissingInLedger, true)]
-        );
+        is_expected.then_some(Finding::new(Verdict::MissingAtGateway, None, Some(recorded), Some(Problem::NotInStatement)))
     }
 }

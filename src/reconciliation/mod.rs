@@ -7,24 +7,35 @@
 //! Nothing here calls a node or prints: the caller fetches the payments and sends the requests.
 
 mod compare;
+#[cfg(test)]
+mod fixtures;
+mod movement;
 pub(crate) mod payouts;
 mod problem;
+mod recorded;
+mod returns;
+mod rows;
 mod spool;
 mod statement;
 pub(crate) mod sums;
 #[cfg(test)]
 mod tests;
+mod unplaced;
 
 use std::io;
 use std::ops::Range;
 
 pub(crate) use self::compare::Verdict;
-use self::compare::{Finding, Recorded, Scope};
+use self::compare::{Finding, Scope};
 use self::problem::Problem;
+use self::recorded::Recorded;
+use self::rows::Rows;
 use self::spool::{Item, Order, Sorted, Spool};
 pub(crate) use self::statement::Statement;
-use crate::domain::OrderId;
+use self::unplaced::Unplaced;
+use crate::domain::{FeatureLevel, OrderId};
 use crate::input::gateway::{Source, is_reserved_order_id};
+use crate::input::table::Location;
 use crate::proto::v1::{Payment, RecordPaymentRequest};
 
 #[derive(Debug)]
@@ -41,6 +52,7 @@ pub(crate) struct Intake {
     source: Source,
     period: Range<i64>,
     spool: Spool,
+    unplaced: Unplaced,
     not_compared: Sum,
 }
 
@@ -49,56 +61,46 @@ impl Intake {
     /// taken from its payments. `advance` is given the bytes that were read.
     pub(crate) fn read(mut statement: Statement, [from, until]: [i64; 2], advance: impl Fn(u64)) -> Result<Self, IntakeError> {
         let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
-        let (source, mut not_compared, mut reported) = (statement.source, Sum::default(), 0);
-        while let Some((order, entry)) = statement.next().map_err(IntakeError::Statement)? {
-            let key = match order {
-                Some(order) => Some(order.to_string()),
-                None if entry.movement.is_payment() => {
-                    not_compared.add(entry.amount_idr, 0);
-                    None
+        let (source, mut unplaced, mut not_compared, mut reported) = (statement.source, Unplaced::default(), Sum::default(), 0);
+        while let Some(line) = statement.next().map_err(IntakeError::Statement)? {
+            match line.order {
+                _ if source == Source::Xendit && line.entry.movement.is_transfer() => {
+                    unplaced.add(line).map_err(IntakeError::Statement)?;
                 }
-                // See `UnplacedRefunds`.
-                None => (source == Source::Xendit).then(|| format!("row {}", entry.row)),
-            };
-            if let Some(key) = key {
-                spool.add(&key, &Item::Statement(entry)).map_err(IntakeError::TemporaryFile)?;
+                Some(order) => {
+                    spool.add(&order.to_string(), &Item::Statement(line.entry)).map_err(IntakeError::TemporaryFile)?
+                }
+                None if line.entry.movement.is_payment() => not_compared.add(line.entry.amount_idr, 0),
+                None => {}
             }
             let read = statement.table.bytes_read();
             advance(read - std::mem::replace(&mut reported, read));
         }
         advance(statement.table.bytes_read() - reported);
-        let (first, last) =
-            statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or(IntakeError::UnknownPeriod)?;
-        let period = if from > 0 { from } else { first }..if until > 0 { until } else { last + 1 };
-        Ok(Self { source, period, spool, not_compared })
+        let span = statement.span.or((from > 0 && until > 0).then_some(from..until)).ok_or(IntakeError::UnknownPeriod)?;
+        let period = if from > 0 { from } else { span.start }..if until > 0 { until } else { span.end };
+        Ok(Self { source, period, spool, unplaced, not_compared })
     }
 
     /// Adds a payment of the ledger. Add those of every gateway and time, because a row may have
     /// been recorded by hand, or long after it was paid.
-    pub(crate) fn add(&mut self, payment: Payment) -> io::Result<()> {
+    pub(crate) fn add(&mut self, payment: &Payment) -> io::Result<()> {
+        let recorded = Recorded::of(payment);
+        let transfers = self.unplaced.take(&recorded);
         if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
             return Ok(());
         }
-        let name = payment.name.unwrap_or_default();
-        let reversed_idr = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
-        let recorded = Recorded {
-            gateway: name.gateway,
-            payment_id: name.payment_id,
-            amount_idr: payment.amount_idr,
-            at_ms: payment.recorded_at_ms,
-            is_refunded: reversed_idr > 0 || payment.refund.is_some_and(|refund| refund.settled.is_some()),
-            aliases: payment.aliases,
-            reversed_idr,
-        };
-        self.spool.add(&payment.order_id, &Item::Ledger(recorded))
+        let mut items = transfers.into_iter().map(Item::Statement).chain([Item::Ledger(recorded)]);
+        items.try_for_each(|item| self.spool.add(&payment.order_id, &item))
     }
 
-    /// `links_ids` says whether the ledger recognises a payment by its other ids.
-    pub(crate) fn finish(self, links_ids: bool) -> io::Result<Reconciliation> {
+    /// `level` is the cluster's feature level.
+    pub(crate) fn finish(mut self, level: FeatureLevel) -> io::Result<Reconciliation> {
+        self.unplaced.rest().try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
         let sorted = self.spool.sort()?;
         let unplaced_refunds = if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
         let unplaced_refund_idr = unplaced_refunds.map(|refunds| refunds.smallest_idr);
-        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, links_ids };
+        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, level };
         Ok(Reconciliation { scope, sorted, not_compared: self.not_compared, unplaced_refunds })
     }
 }
@@ -107,19 +109,20 @@ impl Intake {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct UnplacedRefunds {
     pub(crate) count: u64,
-    pub(crate) example_row: u64,
+    pub(crate) example: Location,
     smallest_idr: i64,
 }
 
 impl UnplacedRefunds {
     fn find(sorted: &Sorted) -> io::Result<Option<Self>> {
-        let mut found = Self { count: 0, example_row: 0, smallest_idr: i64::MAX };
+        let mut found = Self { count: 0, example: Location::default(), smallest_idr: i64::MAX };
         for order in sorted.orders()? {
             let Order { entries, ledger, .. } = order?;
-            let has_payment = !ledger.is_empty() || entries.iter().any(|entry| entry.movement.is_payment());
-            for refund in entries.iter().filter(|_| !has_payment) {
+            let has_payment = !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
+            let refunds = if has_payment { Vec::new() } else { Rows::of(&entries, &ledger).returns };
+            for refund in refunds.into_iter().filter(|entry| entry.takes_money()) {
                 found.count += 1;
-                found.example_row = refund.row;
+                found.example = refund.location;
                 found.smallest_idr = found.smallest_idr.min(refund.amount_idr);
             }
         }
@@ -156,23 +159,24 @@ impl Reconciliation {
             order_id: order.to_owned(),
             verdict: finding.verdict,
             problem: finding.problem,
-            row: finding.entry.map(|entry| entry.row),
+            next: finding.next.clone(),
+            location: finding.entry.map(|entry| entry.location),
             gateway_idr: finding.entry.map(|entry| entry.amount_idr),
-            payment: finding.recorded.map(|recorded| format!("{}/{}", recorded.gateway, recorded.payment_id)),
+            payment: finding.recorded.map(Recorded::name),
             ledger_idr: finding.recorded.map(|recorded| recorded.amount_idr),
             request: self.request(order, finding),
         }
     }
 
     fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
-        let entry = finding.entry.filter(|_| finding.verdict == Verdict::MissingInLedger && finding.problem.is_none())?;
-        let mut ids = entry.notified_as.iter().chain(&entry.linked_ids).cloned();
+        let (entry, mut ids) = (finding.entry?, finding.ids.iter().cloned());
         Some(RecordPaymentRequest {
             gateway: self.scope.source.name().to_owned(),
             payment_id: ids.next()?,
             order_id: order.to_owned(),
             amount_idr: entry.amount_idr,
             other_ids: ids.collect(),
+            method: entry.method.clone().filter(|_| self.scope.level >= FeatureLevel::TWO).unwrap_or_default(),
             ..RecordPaymentRequest::default()
         })
     }
@@ -183,7 +187,9 @@ pub(crate) struct Comparison {
     pub(crate) order_id: String,
     pub(crate) verdict: Verdict,
     pub(crate) problem: Option<Problem>,
-    pub(crate) row: Option<u64>,
+    /// The command that settles the difference, if one does.
+    pub(crate) next: Option<String>,
+    pub(crate) location: Option<Location>,
     pub(crate) gateway_idr: Option<i64>,
     /// For a row that is missing in the ledger, this is a payment that may be the same money.
     pub(crate) payment: Option<String>,

@@ -25,4 +25,16 @@ pub(crate) enum Problem {
     ReversalTooSmall,
     #[error("the gateway has returned only a part of it")]
     PartlyReturned,
+    #[error("its type is not known to be a payment")]
+    UnknownType,
+    #[error("the ledger has reversed it, and the statement shows it as paid")]
+    ReversedOnlyInLedger,
+    #[error("the gateway has undone a chargeback that the ledger still has")]
+    ChargebackUndone,
+    #[error("a refund that the ledger has as paid failed at the gateway")]
+    RefundFailed,
+    #[error("the gateway has taken the money of a dispute that is open in the ledger")]
+    DisputeOpen,
+    #[error("a payout link has paid, and the ledger does not have its payout")]
+    LinkNotRecorded,
 }

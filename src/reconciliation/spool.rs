@@ -9,7 +9,7 @@ use std::io::{self, BufWriter};
 use grenad::{ChunkCreator, MergeFunction, Reader, Sorter, SorterBuilder, Writer};
 use serde::{Deserialize, Serialize};
 
-use super::compare::Recorded;
+use super::recorded::Recorded;
 use super::statement::Entry;
 use crate::limits::{RECONCILE_PARTITIONS, RECONCILE_SORT_BYTES};
 
@@ -104,8 +104,7 @@ mod tests {
     use super::*;
 
     fn payment(at_ms: i64, payment_id: String) -> Item {
-        let (gateway, aliases) = ("manual".to_owned(), Vec::new());
-        Item::Ledger(Recorded { gateway, payment_id, amount_idr: 1, at_ms, is_refunded: false, aliases, reversed_idr: 0 })
+        Item::Ledger(Recorded { payment_id, at_ms, ..Recorded::default() })
     }
 
     #[test]

@@ -1,70 +1,98 @@
-//! Rows of a gateway's statement: Midtrans' dashboard export, and Xendit's balance history and
-//! transactions report.
+//! Rows of a gateway's statement: Midtrans' transactions and balance statement, and Xendit's
+//! balance, transactions and detailed transactions reports.
+//!
+//! Only a row that may concern one of our orders can fail the file. Any other that cannot be read,
+//! such as a total or a signature, is skipped with a remark.
 
+use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::movement::{self, AMOUNT, CHANNEL, DIRECTION, LINE_TYPE, METHOD, Movement, STATUS, TYPE, Way};
+use crate::domain::payment::key::link_of_key;
 use crate::domain::{OrderId, PaymentId};
 use crate::input::gateway::{Source, parse_extended_order, parse_own_order};
-use crate::input::table::{Column, Notify, Table};
+use crate::input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
 use crate::input::typed::dates::{self, DateOrder};
 use crate::input::typed::time::Zone;
 
-const ORDER_ID: Column = &["orderid"];
-const REFERENCE: Column = &["reference", "referenceid", "externalid"];
-const AMOUNT: Column = &["amount", "grossamount"];
-const CURRENCY: Column = &["currency"];
-const STATUS: Column = &["transactionstatus", "status"];
-const TYPE: Column = &["transactiontype", "type"];
-const TIME: Column =
-    &["datetime", "createddateiso", "settlementtime", "transactiontime", "createddate", "datecreated", "paymentdate", "time"];
-const EARLIER_TIME: Column = &["transactiontime"];
-const LINE_TYPE: Column = &["linetype"];
-const DIRECTION: Column = &["debitorcredit"];
-const PRODUCT_ID: Column = &["productid"];
-const TRANSACTION_ID: Column = &["transactionid"];
-const INVOICE_ID: Column = &["invoiceid"];
-const CHANNEL: Column = &["paymentchannel", "channelname"];
+const ORDER_ID: Column = Column::new("order-id", &["orderid"]);
+const REFERENCE: Column = Column::new("reference", &["reference", "referenceid", "externalid"]);
+const CURRENCY: Column = Column::new("currency", &["currency"]);
+/// A row's time is in the first of these that it fills.
+pub(super) const TIME: Column = Column::new(
+    "time",
+    &[
+        "datetime",
+        "createddateiso",
+        "settlementtime",
+        "transactiontime",
+        "createddate",
+        "datecreated",
+        "paymentdate",
+        "paymenttime",
+        "timestampcreated",
+        "requesttime",
+        "transactiondate",
+        "date",
+        "tanggal",
+        "time",
+        "waktu",
+    ],
+);
+/// The time of day, beside a date without one.
+const CLOCK: Column = Column::new("clock", &["time", "transactiontime", "paymenttime", "jam", "waktu"]);
+const ZONE: Column = Column::new("zone", &["timezone"]);
+/// Version 2 of the transactions report has the first in place of the second.
+const PRODUCT_ID: Column = Column::new("product-id", &["productid", "paymentid"]);
+const TRANSACTION_ID: Column = Column::new("transaction-id", &["transactionid"]);
+const INVOICE_ID: Column = Column::new("invoice-id", &["invoiceid"]);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Movement {
-    Paid,
-    /// Paid, but the gateway may still deny it.
-    Captured,
-    /// The whole payment went back, as far as the statement says.
-    Reversed,
-    PartlyReversed,
-    /// An attempt was denied or cancelled. It is a reversal if the same transaction was paid
-    /// before.
-    Denied,
-}
-
-impl Movement {
-    pub(super) const fn is_payment(self) -> bool {
-        matches!(self, Self::Paid | Self::Captured)
-    }
-}
+const MIDTRANS: Layout = Layout {
+    required: &[&[ORDER_ID], &[AMOUNT], &[STATUS], &[TIME]],
+    optional: &[TYPE, TRANSACTION_ID, METHOD, CLOCK, ZONE, CURRENCY],
+};
+const XENDIT: Layout = Layout {
+    required: &[&[REFERENCE], &[AMOUNT], &[TYPE], &[TIME], &[STATUS, LINE_TYPE], &[STATUS, DIRECTION]],
+    optional: &[PRODUCT_ID, INVOICE_ID, METHOD, CHANNEL, CLOCK, ZONE, CURRENCY],
+};
 
 /// A row in which money may have moved. It holds no personal data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
-    pub(super) row: u64,
+    pub(super) location: Location,
     pub(super) movement: Movement,
+    pub(super) way: Way,
     pub(super) amount_idr: i64,
-    pub(super) at_ms: i64,
+    /// In Unix milliseconds. It is a whole day if the row has no time of day.
+    pub(super) time: Range<i64>,
+    pub(super) method: Option<String>,
     /// The payment's id in its notification, if the statement shows it for certain.
     pub(super) notified_as: Option<String>,
     /// Otherwise, ids by which the ledger recognises its notification from feature level 1 on. The
     /// first is the one to record it under.
     pub(super) linked_ids: Vec<String>,
-    /// A digest of the statement's own id, which is the same in a repeated row.
+    /// A digest of the statement's own id of the payment, which is the same in a repeated row.
     pub(super) key: Option<String>,
-    /// The same for Midtrans' id of the attempt.
+    /// Midtrans' id of the attempt.
     pub(super) transaction: Option<String>,
+    /// A digest of Xendit's id of the transfer.
+    pub(super) transfer: Option<String>,
+    /// The payment that the ledger shows to be the transfer's, as `GATEWAY/ID`.
+    pub(super) owner: Option<String>,
 }
 
-/// Returns the key of a payment id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
+/// An entry, and the merchant's id in its row.
+#[derive(Debug, PartialEq)]
+pub(super) struct Line {
+    /// `None` for another system's.
+    pub(super) order: Option<OrderId>,
+    pub(super) reference: String,
+    pub(super) entry: Entry,
+}
+
+/// Returns the key of an id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
 pub(super) fn key_of(source: Source, id: &str) -> String {
     let is_prefix =
         |prefix: &str| source == Source::Xendit && prefix.len() <= 5 && prefix.bytes().all(|byte| byte.is_ascii_lowercase());
@@ -72,131 +100,167 @@ pub(super) fn key_of(source: Source, id: &str) -> String {
     blake3::hash(id.as_bytes()).to_hex()[..32].to_owned()
 }
 
+fn order_of(id: &str) -> Option<OrderId> {
+    parse_own_order(id).or_else(|| parse_extended_order(id))
+}
+
 pub(crate) struct Statement {
     pub(super) table: Table,
     pub(super) source: Source,
     zone: Zone,
     date_order: Option<DateOrder>,
-    /// The times of its earliest and latest payment so far.
-    pub(super) span: Option<(i64, i64)>,
+    /// From its earliest to its latest payment so far.
+    pub(super) span: Option<Range<i64>>,
 }
 
 impl Statement {
     pub(crate) fn open(
         file: &Path,
         source: Source,
-        zone: Zone,
-        date_order: Option<DateOrder>,
+        (zone, date_order): (Zone, Option<DateOrder>),
+        mappings: &[Mapping],
         notify: Notify,
     ) -> Result<Self, String> {
-        let table = match source {
-            Source::Midtrans => Table::open(file, &[ORDER_ID, AMOUNT, STATUS, TIME], notify)?,
-            Source::Xendit => Table::open(file, &[REFERENCE, AMOUNT, TYPE, TIME], notify)?,
-        };
-        if source == Source::Xendit && !table.has(STATUS) && !(table.has(LINE_TYPE) && table.has(DIRECTION)) {
-            return Err("it needs the column Status, or the columns Line Type and Debit or Credit".to_owned());
-        }
+        let table = Table::open(file, if source == Source::Midtrans { MIDTRANS } else { XENDIT }, mappings, notify)?;
         Ok(Self { table, source, zone, date_order, span: None })
     }
 
-    /// Returns the next movement of money with its order, which is `None` for another system's.
-    pub(super) fn next(&mut self) -> Result<Option<(Option<OrderId>, Entry)>, String> {
-        let merchant_id = if self.source == Source::Midtrans { ORDER_ID } else { REFERENCE };
-        while self.table.next(merchant_id)? {
-            let table = &self.table;
-            let movement = if self.source == Source::Midtrans { midtrans_movement(table)? } else { xendit_movement(table)? };
-            let Some(movement) = movement else { continue };
-            let time = if table.text(TIME)?.is_empty() && table.has(EARLIER_TIME) { EARLIER_TIME } else { TIME };
-            let at_ms = dates::parse(table.text(time)?, self.zone, self.date_order).map_err(|why| table.bad(time, why))?;
-            if !["", "idr", "rp"].contains(&table.word(CURRENCY)?.as_str()) {
-                return Err(table.bad(CURRENCY, "must be IDR"));
+    fn merchant_id(&self) -> Column {
+        if self.source == Source::Midtrans { ORDER_ID } else { REFERENCE }
+    }
+
+    /// Returns the next movement of money.
+    pub(super) fn next(&mut self) -> Result<Option<Line>, String> {
+        while self.table.next()? {
+            if let Some(line) = self.line()? {
+                if line.entry.movement.is_payment() {
+                    let (span, time) = (self.span.take(), line.entry.time.clone());
+                    self.span = Some(span.map_or(time.clone(), |span| span.start.min(time.start)..span.end.max(time.end)));
+                }
+                return Ok(Some(line));
             }
-            let (id, invoice) = (table.text(merchant_id)?, table.text(INVOICE_ID)?);
-            if id.is_empty() && self.source == Source::Midtrans {
-                return Err(table.bad(ORDER_ID, "is empty"));
-            }
-            let (notified_as, own_id) = match self.source {
-                Source::Midtrans => (parse_own_order(id).map(|_| id), id),
-                Source::Xendit if invoice.is_empty() => (None, table.text(PRODUCT_ID)?),
-                // A spreadsheet may have turned it into a number.
-                Source::Xendit => (PaymentId::new(invoice).ok().map(|_| invoice), invoice),
-            };
-            let amount_idr = if movement.is_payment() { table.rupiah(AMOUNT)? } else { table.unsigned_rupiah(AMOUNT)? };
-            let key = (!own_id.is_empty()).then(|| key_of(self.source, own_id));
-            let attempt = Some(table.text(TRANSACTION_ID)?).filter(|id| self.source == Source::Midtrans && !id.is_empty());
-            let transaction = attempt.map(|id| key_of(self.source, id));
-            let entry = Entry {
-                row: table.row,
-                movement,
-                amount_idr,
-                at_ms,
-                linked_ids: if self.source == Source::Xendit && notified_as.is_none() {
-                    linked_ids(table, own_id, id)?
-                } else {
-                    Vec::new()
-                },
-                notified_as: notified_as.map(str::to_owned),
-                key,
-                transaction,
-            };
-            if movement.is_payment() {
-                self.span = Some(self.span.map_or((at_ms, at_ms), |(first, last)| (first.min(at_ms), last.max(at_ms))));
-            }
-            return Ok(Some((parse_own_order(id).or_else(|| parse_extended_order(id)), entry)));
         }
         Ok(None)
+    }
+
+    fn line(&mut self) -> Result<Option<Line>, String> {
+        let (table, reference) = (&self.table, self.table.raw(self.merchant_id()).to_owned());
+        let (order, link) = (order_of(&reference), link_of_key(&reference).filter(|_| self.source == Source::Xendit));
+        if let Err(why) = table.check_width()
+            && table.other_cells(&[]).any(|cell| order_of(&cell.text).is_some())
+        {
+            return Err(why);
+        }
+        let lacks_id = ["", "#", "#N/A"].contains(&reference.as_str());
+        if table::is_total(&reference) && !reference.contains(|c: char| c.is_ascii_digit())
+            || lacks_id && table.other_cells(&[]).any(|cell| table::is_total(&cell.text))
+        {
+            self.table.skip("it is a total");
+            return Ok(None);
+        }
+        let meaning = movement::read(self.source, table, link.map(|(_, link)| link));
+        // At Xendit, the reference of a refund may be its own, so any refund may be ours.
+        let may_be_ours = order.is_some()
+            || self.source == Source::Xendit && self.is_rupiah() && matches!(meaning, Ok(Some((it, _))) if it.is_transfer());
+        let is_unknown = matches!(meaning, Ok(Some((Movement::Unknown, _))));
+        match meaning.and_then(|meaning| meaning.map(|meaning| self.entry(meaning, may_be_ours)).transpose()) {
+            Err(why) if may_be_ours && !is_unknown => Err(why),
+            // The flag concerns the whole file, whose period depends on every payment.
+            Err(why) if why.ends_with(dates::AMBIGUOUS) => Err(why),
+            Err(why) => {
+                let is_transaction = self.table.rupiah(AMOUNT).is_ok() && !lacks_id;
+                let cause = why.strip_prefix(&format!("{}, ", self.table.location())).unwrap_or(&why);
+                self.table.skip(if is_transaction { cause } else { "it is not a transaction" });
+                Ok(None)
+            }
+            // Nothing shows that this payment is another system's.
+            Ok(Some(entry)) if lacks_id && self.source == Source::Midtrans && entry.movement.is_payment() && !is_unknown => {
+                Err(table.text(ORDER_ID).err().unwrap_or_else(|| table.bad(ORDER_ID, "is empty")))
+            }
+            Ok(entry) => Ok(entry.filter(|_| order.is_some() || !is_unknown).map(|entry| Line { order, reference, entry })),
+        }
+    }
+
+    fn is_rupiah(&self) -> bool {
+        self.table.word(CURRENCY).is_ok_and(|currency| ["", "idr", "rp"].contains(&currency.as_str()))
+    }
+
+    /// The ids are read only if the row `is_compared`.
+    fn entry(&self, (movement, way): (Movement, Way), is_compared: bool) -> Result<Entry, String> {
+        let (table, source) = (&self.table, self.source);
+        table.check_width()?;
+        let time = self.time()?;
+        if !self.is_rupiah() {
+            return Err(table.bad(CURRENCY, "must be IDR"));
+        }
+        let text = |column| if is_compared { table.text(column) } else { Ok("") };
+        let id = table.raw(self.merchant_id());
+        let (notified_as, own_id, transaction, transfer) = match source {
+            Source::Midtrans => {
+                (parse_own_order(text(ORDER_ID)?).map(|_| id), id, table.text(TRANSACTION_ID).unwrap_or_default(), "")
+            }
+            Source::Xendit => {
+                let invoice = text(INVOICE_ID)?;
+                // The other id of an invoice's payment is not used, so it may be unusable.
+                let product = if invoice.is_empty() { text(PRODUCT_ID)? } else { table.text(PRODUCT_ID).unwrap_or_default() };
+                let own_id = if invoice.is_empty() { product } else { invoice };
+                // A spreadsheet may have turned it into a number.
+                (PaymentId::new(invoice).ok().map(|_| invoice), own_id, "", if movement.is_transfer() { product } else { "" })
+            }
+        };
+        let key = |id: &str| (!id.is_empty()).then(|| key_of(source, id));
+        let is_linked = source == Source::Xendit && notified_as.is_none() && !movement.is_transfer();
+        Ok(Entry {
+            location: table.location(),
+            movement,
+            way,
+            amount_idr: table.rupiah(AMOUNT)?.1,
+            time,
+            method: movement::method(source, table).map(|method| method.name().to_owned()),
+            notified_as: notified_as.map(str::to_owned),
+            linked_ids: if is_linked { linked_ids(table, own_id, id) } else { Vec::new() },
+            key: key(own_id),
+            transaction: PaymentId::new(transaction).ok().map(|_| transaction.to_owned()),
+            transfer: key(transfer),
+            owner: None,
+        })
+    }
+
+    fn time(&self) -> Result<Range<i64>, String> {
+        let table = &self.table;
+        let has_date = |column: &Column| !["", "-"].contains(&table.raw(*column)) && !dates::is_clock(table.raw(*column));
+        let column = TIME.alternatives().find(has_date).unwrap_or(TIME);
+        let clock = CLOCK.alternatives().find(|clock| dates::is_clock(table.raw(*clock)));
+        let zone = match table.text(ZONE)? {
+            "" => table.zone(column).or_else(|| table.zone(clock?)).unwrap_or(self.zone),
+            label => Zone::parse_label(label).map_err(|why| table.bad(ZONE, why))?,
+        };
+        let span = |text: &str| dates::span(text, zone, self.date_order);
+        let text = table.text(column)?;
+        let time = span(text).map_err(|why| table.bad(column, why))?;
+        match clock.filter(|_| time.end - time.start > 1) {
+            Some(clock) => {
+                // Only the standard form of a date takes a fraction of a second.
+                let of_day = table.text(clock)?;
+                let of_day = if of_day.matches(':').count() == 2 { of_day.split('.').next().unwrap_or(of_day) } else { of_day };
+                span(&format!("{text} {of_day}")).map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
+            }
+            None => Ok(time),
+        }
     }
 }
 
 /// Xendit's ids are UUIDs or 24 hexadecimal digits. Anything else was altered by a spreadsheet.
-fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Result<Vec<String>, String> {
+fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Vec<String> {
     let uuid = product_id.get(product_id.len().saturating_sub(36)..).and_then(|tail| OrderId::parse(tail).ok());
     let is_hex = product_id.len() == 24 && product_id.bytes().all(|byte| byte.is_ascii_hexdigit());
     // Without that column, the row may be an invoice's, whose notification has another id.
     if !table.has(INVOICE_ID) || PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex) {
-        return Ok(Vec::new());
+        return Vec::new();
     }
     // The first API of two wallets has no id of its own, so the ledger names its payments so.
-    let channel = table.word(CHANNEL)?.to_ascii_uppercase();
+    let channel = table::word(table.raw(CHANNEL).as_bytes()).to_ascii_uppercase();
     let wallet =
         ["DANA", "LINKAJA"].into_iter().find(|wallet| channel.ends_with(wallet) && parse_own_order(reference).is_some());
-    Ok([Some(product_id.to_owned()), wallet.map(|wallet| format!("{wallet}-{reference}"))].into_iter().flatten().collect())
-}
-
-fn is_reversal(word: &str) -> bool {
-    ["refund", "chargeback", "reversal", "reversed", "void"].iter().any(|kind| word.contains(kind))
-}
-
-fn midtrans_movement(table: &Table) -> Result<Option<Movement>, String> {
-    let (status, kind) = (table.word(STATUS)?, table.word(TYPE)?);
-    Ok(Some(match status.as_str() {
-        "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => return Ok(None),
-        "cancel" | "cancelled" | "canceled" | "deny" | "denied" => Movement::Denied,
-        _ if status.contains("partial") || kind.contains("partial") => Movement::PartlyReversed,
-        _ if is_reversal(&status) || is_reversal(&kind) => Movement::Reversed,
-        _ if ["withdrawal", "payout", "disbursement"].contains(&kind.as_str()) => return Ok(None),
-        "settlement" | "settled" => Movement::Paid,
-        "capture" | "success" => Movement::Captured,
-        _ => return Err(table.bad(STATUS, "is not one of Midtrans' transaction statuses")),
-    }))
-}
-
-fn xendit_movement(table: &Table) -> Result<Option<Movement>, String> {
-    let (kind, line, status) = (table.word(TYPE)?, table.word(LINE_TYPE)?, table.word(STATUS)?);
-    if table.has(LINE_TYPE) && table.has(DIRECTION) {
-        return Ok(match (line.as_str(), table.word(DIRECTION)?.as_str()) {
-            ("fee" | "vat" | "feereversal" | "vatreversal", _) => None,
-            ("transaction", "credit") => Some(Movement::Paid).filter(|_| !is_reversal(&kind) && !kind.contains("topup")),
-            ("transaction", "debit") => is_reversal(&kind).then_some(Movement::Reversed),
-            ("transactionreversal", direction) => (direction == "debit").then_some(Movement::Reversed),
-            ("transaction", _) => return Err(table.bad(DIRECTION, "must be DEBIT or CREDIT")),
-            _ => return Err(table.bad(LINE_TYPE, "must be TRANSACTION, FEE or VAT, or a reversal of one")),
-        });
-    }
-    Ok(match status.as_str() {
-        "pending" | "failed" | "expired" | "cancelled" | "canceled" => None,
-        _ if is_reversal(&status) || is_reversal(&kind) => Some(Movement::Reversed),
-        "success" | "successful" => kind.contains("payment").then_some(Movement::Paid),
-        _ => return Err(table.bad(STATUS, "is not one of Xendit's transaction statuses")),
-    })
+    [Some(product_id.to_owned()), wallet.map(|wallet| format!("{wallet}-{reference}"))].into_iter().flatten().collect()
 }

@@ -4,7 +4,8 @@ use std::io::{self, BufReader, Bytes, Cursor, Read};
 
 use csv::{Reader, ReaderBuilder};
 
-use super::row::{Column, Row};
+use super::layout::{Header, Search};
+use super::row::Row;
 use crate::limits::TABLE_ROW_BYTES_MAX;
 
 pub(super) const SEPARATORS: [u8; 3] = *b",;\t";
@@ -54,22 +55,23 @@ pub(super) struct Delimited {
 }
 
 impl Delimited {
-    /// Finds the separator with which a row in `head` names all `required` columns, and returns
-    /// that row.
-    pub(super) fn open(head: Vec<u8>, rest: impl Read + 'static, required: &[Column]) -> Option<(Self, Row)> {
-        let fits = |separator: &u8| Self::after_header(Box::new(Cursor::new(head.clone())), *separator, required).is_some();
+    /// Finds the separator with which a row in `head` is the header, and reads up to that row.
+    pub(super) fn open(head: Vec<u8>, rest: impl Read + 'static, search: &mut Search) -> Option<(Self, Row, Header)> {
+        let fits = |separator: &u8| Self::after_header(Box::new(Cursor::new(head.clone())), *separator, search).is_some();
         let separator = SEPARATORS.into_iter().find(fits)?;
-        Self::after_header(Box::new(Cursor::new(head).chain(rest)), separator, required)
+        Self::after_header(Box::new(Cursor::new(head).chain(rest)), separator, search)
     }
 
-    fn after_header(text: Box<dyn Read>, separator: u8, required: &[Column]) -> Option<(Self, Row)> {
+    fn after_header(text: Box<dyn Read>, separator: u8, search: &mut Search) -> Option<(Self, Row, Header)> {
         let lines = Lines { bytes: BufReader::new(text).bytes(), previous: b'\n', owes_newline: false, row_bytes: 0 };
         let reader = ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(lines);
         let (mut file, mut row) = (Self { reader, separator }, Row::default());
-        while !row.names(required) {
+        loop {
             file.read(&mut row).ok().filter(|is_read| *is_read)?;
+            if let Some(header) = search.header(&row) {
+                return Some((file, row, header));
+            }
         }
-        Some((file, row))
     }
 
     /// Replaces `row` by the one after it. Returns false at the end.

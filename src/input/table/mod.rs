@@ -7,11 +7,13 @@ mod archive;
 mod delimited;
 #[cfg(test)]
 pub(crate) mod fixtures;
+mod layout;
 mod row;
 mod sheet;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::fmt::Display;
 use std::fs::File;
 use std::io::Read as _;
@@ -20,12 +22,16 @@ use std::path::Path;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use self::delimited::{Delimited, SEPARATORS};
-pub(crate) use self::row::Column;
-use self::row::{Mark, Row, word};
-use self::sheet::Sheet;
+pub(crate) use self::layout::{Column, Layout, Mapping};
+use self::layout::{Header, Search};
+pub(crate) use self::row::{Location, word};
+use self::row::{Mark, Row};
+use self::sheet::Sheets;
 use crate::domain::Rupiah;
-use crate::input::{self, typed};
-use crate::limits::TABLE_ROW_BYTES_MAX;
+use crate::input;
+use crate::input::typed::time::Zone;
+use crate::input::typed::{self, Sign};
+use crate::limits::{SKIPPED_ROWS_NAMED_MAX, TABLE_ROW_BYTES_MAX};
 
 const TOTALS: [&str; 4] = ["total", "grandtotal", "subtotal", "jumlah"];
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -40,7 +46,7 @@ const OTHER_FORMATS: [(&[u8], &str); 4] = [
 
 enum Rows {
     Delimited(Box<Delimited>),
-    Sheet(Sheet),
+    Sheets(Sheets),
 }
 
 /// Receives remarks on how a file was read, such as a row that was skipped.
@@ -49,15 +55,31 @@ pub(crate) type Notify = fn(&str);
 pub(crate) struct Table {
     notify: Notify,
     rows: Rows,
-    header: Vec<String>,
+    search: Search,
+    header: Header,
     current: Row,
-    /// The current row, counted from 1.
-    pub(crate) row: u64,
+    skipped: u64,
+}
+
+/// A cell of the current row, with its heading.
+pub(crate) struct Cell<'a> {
+    /// Counted from 0.
+    pub(crate) index: usize,
+    /// As a [`word`]. It is the file's own text, so no error may quote it.
+    pub(crate) heading: &'a str,
+    pub(crate) text: Cow<'a, str>,
+}
+
+/// Whether the text labels a sum, as "Total pembayaran" does.
+pub(crate) fn is_total(text: &str) -> bool {
+    let label = word(text.as_bytes());
+    TOTALS.iter().any(|total| label.starts_with(total))
 }
 
 impl Table {
-    /// Finds the first row that names all `required` columns.
-    pub(crate) fn open(file: &Path, required: &[Column], notify: Notify) -> Result<Self, String> {
+    /// Finds the first row that has the required columns of `layout`.
+    pub(crate) fn open(file: &Path, layout: Layout, mappings: &[Mapping], notify: Notify) -> Result<Self, String> {
+        let mut search = Search::new(layout, mappings)?;
         let unreadable = |error| format!("cannot read it: {error}");
         let file = File::open(file).map_err(unreadable)?;
         // Excel saves CSV in the system's code page, but the columns that count are ASCII.
@@ -65,149 +87,198 @@ impl Table {
             DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file.try_clone().map_err(unreadable)?);
         let mut head = Vec::new();
         text.by_ref().take(TABLE_ROW_BYTES_MAX as u64).read_to_end(&mut head).map_err(unreadable)?;
-        let names = required.iter().map(|column| column[0]).collect::<Vec<_>>().join(", ");
-        let (rows, current) = if head.starts_with(ZIP) {
-            let missing = || format!("no sheet has a row that names the columns {names}, each in a cell of its own");
-            let (sheet, header) = Sheet::open(file, required)?.ok_or_else(missing)?;
-            (Rows::Sheet(sheet), header)
+        let (rows, current, header) = if head.starts_with(ZIP) {
+            let (sheets, row, header) = Sheets::open(file, &mut search, notify)?;
+            (Rows::Sheets(sheets), row, header)
         } else {
             let other = OTHER_FORMATS.iter().find(|(start, _)| head.trim_ascii_start().starts_with(start));
-            let missing = || other.map_or_else(|| format!("no row names the columns {names}"), |(_, why)| (*why).to_owned());
-            let (file, header) = Delimited::open(head, text, required).ok_or_else(missing)?;
-            (Rows::Delimited(Box::new(file)), header)
+            let found = Delimited::open(head, text, &mut search);
+            let (file, row, header) =
+                found.ok_or_else(|| other.map_or_else(|| search.failure(), |(_, why)| (*why).to_owned()))?;
+            (Rows::Delimited(Box::new(file)), row, header)
         };
-        Ok(Self { notify, rows, header: current.headings(), row: current.number, current })
+        Ok(Self { notify, rows, search, header, current, skipped: 0 })
+    }
+
+    /// Returns the position of the current row.
+    pub(crate) const fn location(&self) -> Location {
+        let sheet = if let Rows::Sheets(sheets) = &self.rows { sheets.position } else { None };
+        Location { sheet, row: self.current.number }
     }
 
     fn read_row(&mut self) -> Result<bool, String> {
-        let is_read = match &mut self.rows {
-            Rows::Delimited(file) => file.read(&mut self.current)?,
-            // A cell beside the table has not shifted any other, so it is only a note.
-            Rows::Sheet(sheet) => sheet.read(&mut self.current, self.header.len())?,
+        let sheets = match &mut self.rows {
+            Rows::Delimited(file) => return file.read(&mut self.current),
+            Rows::Sheets(sheets) => sheets,
         };
-        self.row = self.current.number;
-        Ok(is_read)
+        // A cell beside the table has not shifted any other, so it is only a note.
+        while !sheets.read(&mut self.current, self.header.0.len())? {
+            let Some(next) = sheets.next(&mut self.search)? else { return Ok(false) };
+            (self.current, self.header) = next;
+        }
+        Ok(true)
     }
 
-    /// Moves to the next row that is not empty, a repeated header or a total. Only a row with at
-    /// most a label in `key` can be a total. Returns false at the end.
-    pub(crate) fn next(&mut self, key: Column) -> Result<bool, String> {
+    /// Moves to the next row that is neither empty nor a header. A further header, as in exports
+    /// that were joined, holds for the rows below it. Returns false at the end.
+    pub(crate) fn next(&mut self) -> Result<bool, String> {
         while self.read_row()? {
             self.check_split()?;
-            let (row, cells, filled) = (self.row, &self.current.cells, self.current.filled());
-            let id = self.unchecked_text(key)?.to_ascii_lowercase();
-            let has_label = || cells.iter().any(|cell| TOTALS.iter().any(|total| word(cell).starts_with(total)));
-            let is_header =
-                key.contains(&word(id.as_bytes()).as_str()) && !id.contains(|c: char| c.is_ascii_digit() || c == '/');
-            if filled == 0 || is_header {
+            if self.current.filled() == 0 {
                 continue;
             }
-            if TOTALS.contains(&id.replace(' ', "").as_str()) || id.is_empty() && (filled == 1 || has_label()) {
-                (self.notify)(&format!("row {row} has no {}, and is taken for a total", key[0]));
-                continue;
+            // This only saves time: an id has a digit, and a heading hardly ever.
+            let has_id = self.search.keys().iter().any(|key| self.raw(*key).contains(|c: char| c.is_ascii_digit()));
+            match (!has_id).then(|| self.search.header(&self.current)).flatten() {
+                Some(header) => self.header = header,
+                None => return Ok(true),
             }
-            if cells.iter().skip(self.header.len()).any(|cell| !cell.is_empty()) {
-                return Err(format!(
-                    "row {row} has more cells than the header: put quotes around values that contain the separator"
-                ));
-            }
-            return Ok(true);
+        }
+        if let Some(more @ 1..) = std::mem::take(&mut self.skipped).checked_sub(SKIPPED_ROWS_NAMED_MAX) {
+            (self.notify)(&format!("further rows that were skipped: {more}"));
         }
         Ok(false)
     }
 
+    /// Remarks that the current row is left out.
+    pub(crate) fn skip(&mut self, why: impl Display) {
+        self.skipped += 1;
+        if self.skipped <= SKIPPED_ROWS_NAMED_MAX {
+            (self.notify)(&format!("{} is skipped: {why}", self.location()));
+        }
+    }
+
+    /// Refuses a row whose cells may have shifted.
+    pub(crate) fn check_width(&self) -> Result<(), String> {
+        if self.current.cells.iter().skip(self.header.0.len()).all(|cell| cell.trim_ascii().is_empty()) {
+            return Ok(());
+        }
+        Err(format!("{} has more cells than the header: put quotes around values that contain the separator", self.location()))
+    }
+
     /// Refuses a cell that holds a whole row.
     fn check_split(&self) -> Result<(), String> {
-        let (row, cells, width) = (self.row, &self.current.cells, self.header.len());
+        let (row, cells, width) = (self.location(), &self.current.cells, self.header.0.len());
         let parts = |cell: &[u8], separator: u8| cell.split(|byte| *byte == separator).count();
         let own = match &self.rows {
             Rows::Delimited(file) => Some(file.separator),
-            Rows::Sheet(_) => None,
+            Rows::Sheets(_) => None,
         };
-        if own.is_some_and(|own| cells.iter().any(|cell| cell.contains(&b'\n') && parts(cell, own) >= width - 1)) {
-            return Err(format!("row {row} has a quote that is not closed"));
+        // Every row has an amount, so text without a digit is a remark.
+        let has_digit = |cell: &[u8]| cell.iter().any(u8::is_ascii_digit);
+        let has_rows = |cell: &[u8], own| cell.contains(&b'\n') && parts(cell, own) >= width - 1 && has_digit(cell);
+        if own.is_some_and(|own| cells.iter().any(|cell| has_rows(cell, own))) {
+            return Err(format!("{row} has a quote that is not closed"));
         }
-        let is_unsplit = |cell| SEPARATORS.into_iter().any(|other| Some(other) != own && parts(cell, other) >= width);
+        let is_unsplit =
+            |cell| has_digit(cell) && SEPARATORS.into_iter().any(|other| Some(other) != own && parts(cell, other) >= width);
         if self.current.filled() == 1 && cells.get(0).is_some_and(is_unsplit) {
             let why = if own.is_some() { "has another separator than the header" } else { "is in one cell: split it" };
-            return Err(format!("row {row} {why}"));
+            return Err(format!("{row} {why}"));
         }
         Ok(())
     }
 
-    /// Gives the name `part` to every column whose heading contains it.
-    pub(crate) fn name_by_part(&mut self, part: &str) {
-        self.header.iter_mut().filter(|heading| heading.contains(part)).for_each(|heading| part.clone_into(heading));
+    /// Unless the header has `column`, makes it the one column whose heading `is_it`.
+    pub(crate) fn adopt(&mut self, column: Column, is_it: impl Fn(&str) -> bool) -> Result<(), String> {
+        if self.has(column) {
+            return Ok(());
+        }
+        let mut found = (1..).zip(&mut self.header.0).filter(|(_, heading)| heading.mapped.is_none() && is_it(&heading.word));
+        match (found.next(), found.next()) {
+            (Some((first, _)), Some((second, _))) => return Err(two_columns(first, second, column)),
+            (Some((_, heading)), None) => column.headings[0].clone_into(&mut heading.word),
+            (None, _) => {}
+        }
+        Ok(())
     }
 
     /// Returns the progress through the file. It never decreases.
     pub(crate) fn bytes_read(&self) -> u64 {
         match &self.rows {
             Rows::Delimited(file) => file.bytes_read(),
-            Rows::Sheet(sheet) => sheet.bytes_read(),
+            Rows::Sheets(sheets) => sheets.bytes_read(),
         }
     }
 
     fn place(&self, column: Column) -> Option<usize> {
-        column.iter().find_map(|name| self.header.iter().position(|heading| heading == name))
+        self.header.places(column).map(|(at, _)| at)
     }
 
     pub(crate) fn has(&self, column: Column) -> bool {
         self.place(column).is_some()
     }
 
-    fn mark(&self, column: Column) -> Option<Mark> {
-        self.current.mark(self.place(column)?)
+    /// Whether `--column` has named it.
+    pub(crate) fn is_mapped(&self, column: Column) -> bool {
+        self.place(column).is_some_and(|at| self.header.0[at].mapped.is_some())
+    }
+
+    /// Returns the zone that the column's heading names.
+    pub(crate) fn zone(&self, column: Column) -> Option<Zone> {
+        self.header.0[self.place(column)?].zone
+    }
+
+    /// Returns the filled cells of the current row that are in none of the columns `used`.
+    pub(crate) fn other_cells(&self, used: &[Column]) -> impl Iterator<Item = Cell<'_>> {
+        let used: Vec<_> = used.iter().filter_map(|column| self.place(*column)).collect();
+        let filled = self.current.cells.iter().enumerate().filter(|(_, cell)| !cell.trim_ascii().is_empty());
+        filled.filter(move |(index, _)| !used.contains(index)).map(|(index, cell)| {
+            let heading = self.header.0.get(index).map_or("", |heading| heading.word.as_str());
+            Cell { index, heading, text: String::from_utf8_lossy(cell.trim_ascii()) }
+        })
     }
 
     /// Returns the cell of the current row, which is empty if there is no such column. A workbook's
-    /// number is its digits, and its date has the form `2026-10-05 10:14:51.000`.
+    /// number is its digits, and its date is `2026-10-05 10:14:51.000`, or one half of that.
     pub(crate) fn text(&self, column: Column) -> Result<&str, String> {
-        match self.mark(column) {
-            Some(Mark::Unusable(why)) => Err(self.bad(column, why)),
-            _ => self.unchecked_text(column),
+        let Some((at, other)) = self.header.places(column) else { return Ok("") };
+        if let Some(other) = other {
+            return Err(two_columns(at + 1, other + 1, column));
         }
+        if let Some(Mark::Unusable(why)) = self.current.mark(at) {
+            return Err(self.bad(column, why));
+        }
+        let cell = self.current.cells.get(at).unwrap_or_default();
+        str::from_utf8(cell).map(clean).map_err(|_| self.bad(column, "is not UTF-8 text"))
     }
 
     /// Like [`Self::text`], but refuses an id such as 10-2026 that a spreadsheet took for a date.
     pub(crate) fn id(&self, column: Column) -> Result<&str, String> {
-        match self.mark(column) {
+        match self.place(column).and_then(|at| self.current.mark(at)) {
             Some(Mark::Date) => Err(self.bad(column, "is a date: format the column as text, and enter the value again")),
             _ => self.text(column),
         }
     }
 
-    fn unchecked_text(&self, column: Column) -> Result<&str, String> {
-        let Some(at) = self.place(column) else { return Ok("") };
-        if let Some(other) = self.header.iter().rposition(|heading| *heading == self.header[at]).filter(|other| *other != at) {
-            return Err(format!("columns {} and {} are both the {}: remove one", at + 1, other + 1, column[0]));
-        }
-        let cell = self.current.cells.get(at).unwrap_or_default();
-        let text = str::from_utf8(cell).map_err(|_| self.bad(column, "is not UTF-8 text"))?;
-        Ok(input::trim(text).trim_start_matches('\''))
+    /// Like [`Self::text`], but never fails, and so only tells what kind of row this is. An unusable
+    /// number is `0`, and any other unusable cell is `#`.
+    pub(crate) fn raw(&self, column: Column) -> &str {
+        let cell = self.place(column).and_then(|at| self.current.cells.get(at)).unwrap_or_default();
+        str::from_utf8(cell).map_or("#", clean)
     }
 
     pub(crate) fn word(&self, column: Column) -> Result<String, String> {
         self.text(column).map(|text| word(text.as_bytes()))
     }
 
-    pub(crate) fn rupiah(&self, column: Column) -> Result<i64, String> {
-        self.amount(column, self.text(column)?)
-    }
-
-    /// Also accepts the minus or the brackets of money that went out.
-    pub(crate) fn unsigned_rupiah(&self, column: Column) -> Result<i64, String> {
-        self.amount(column, self.text(column)?.trim_start_matches(['-', '(']).trim_end_matches(')'))
-    }
-
-    fn amount(&self, column: Column, text: &str) -> Result<i64, String> {
-        let amount = typed::whole_rupiah(text).filter(|idr| Rupiah::payment(*idr).is_ok());
+    pub(crate) fn rupiah(&self, column: Column) -> Result<(Sign, i64), String> {
+        let amount = typed::signed_rupiah(self.text(column)?).filter(|(_, idr)| Rupiah::payment(*idr).is_ok());
         amount.ok_or_else(|| self.bad(column, "must be whole rupiah, such as 20000 or Rp20.000,00"))
     }
 
     /// Names the cell of the current row that has a problem.
     pub(crate) fn bad(&self, column: Column, why: impl Display) -> String {
-        let (number, heading) = self.place(column).map_or((0, column[0]), |at| (at + 1, &self.header[at]));
-        format!("row {}, column {number} ({heading}) {why}", self.row)
+        let (number, heading) = self.place(column).map_or((0, column.name), |at| (at + 1, &self.header.0[at].word));
+        format!("{}, column {number} ({heading}) {why}", self.location())
     }
+}
+
+/// Removes the apostrophe that keeps a spreadsheet from converting a value.
+fn clean(text: &str) -> &str {
+    input::trim(text).trim_start_matches('\'')
+}
+
+fn two_columns(first: usize, second: usize, Column { name, .. }: Column) -> String {
+    format!("columns {first} and {second} are both the {name}: remove one, or choose with --column {name}=HEADING")
 }

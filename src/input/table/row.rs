@@ -1,13 +1,28 @@
 //! Row of a table, in the same form for every kind of file.
 
-use csv::ByteRecord;
+use std::fmt;
 
-/// A column's names in order of preference, in lower case and with letters only. The first is shown
-/// in errors.
-pub(crate) type Column = &'static [&'static str];
+use csv::ByteRecord;
+use serde::{Deserialize, Serialize};
+
+/// The position of a row in its file.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Location {
+    /// Counted from 1. It is set only in a workbook of which several sheets are read.
+    pub(crate) sheet: Option<u32>,
+    /// Counted from 1, as in a spreadsheet.
+    pub(crate) row: u64,
+}
+
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.sheet.map_or(Ok(()), |sheet| write!(f, "sheet {sheet}, "))?;
+        write!(f, "row {}", self.row)
+    }
+}
 
 /// Reduces a heading or a status to its letters, in lower case.
-pub(super) fn word(cell: &[u8]) -> String {
+pub(crate) fn word(cell: &[u8]) -> String {
     cell.iter().filter(|byte| byte.is_ascii_alphabetic()).map(|byte| char::from(byte.to_ascii_lowercase())).collect()
 }
 
@@ -29,16 +44,6 @@ pub(super) struct Row {
 }
 
 impl Row {
-    pub(super) fn headings(&self) -> Vec<String> {
-        self.cells.iter().map(word).collect()
-    }
-
-    /// Whether this is a header with all `required` columns.
-    pub(super) fn names(&self, required: &[Column]) -> bool {
-        let headings = self.headings();
-        required.iter().all(|column| headings.iter().any(|heading| column.contains(&heading.as_str())))
-    }
-
     pub(super) fn filled(&self) -> usize {
         self.cells.iter().filter(|cell| !cell.trim_ascii().is_empty()).count()
     }

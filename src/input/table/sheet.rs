@@ -1,18 +1,21 @@
-//! Rows of the one sheet of an xlsx workbook that has the header.
+//! Rows of the sheets of an xlsx workbook that have the header.
 //!
 //! The cells are streamed. The workbook's shared strings are held in memory, because any cell may
 //! refer to any of them.
 
 use std::borrow::Cow;
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::fs::File;
 use std::rc::Rc;
 
 use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxCellFormulaMetadataRecord, XlsxCellReader, XlsxError};
 use self_cell::{MutBorrow, self_cell};
 
+use super::Notify;
 use super::archive::{self, Counted, DAMAGED};
-use super::row::{Column, Mark, Row};
+use super::layout::{Header, Miss, Search};
+use super::row::{Mark, Row};
 use crate::limits::{TABLE_ROW_BYTES_MAX, WORKBOOK_SHEETS_MAX};
 
 /// The least number of 16 digits. A spreadsheet keeps 15, and replaces the others by zeros.
@@ -32,35 +35,48 @@ self_cell!(
     }
 );
 
-pub(super) struct Sheet {
-    open: OpenSheet,
+pub(super) struct Sheets {
+    /// The workbook, which is `None` only while it moves to its next sheet.
+    open: Option<OpenSheet>,
+    /// The positions and names of the sheets that are still to be read.
+    ahead: VecDeque<(u32, String)>,
+    /// The position of the current sheet, if there are several.
+    pub(super) position: Option<u32>,
     file_bytes: u64,
     bytes_read: Rc<Cell<u64>>,
 }
 
-impl Sheet {
-    /// Returns the sheet in which a row names all `required` columns, and that row.
-    pub(super) fn open(file: File, required: &[Column]) -> Result<Option<(Self, Row)>, String> {
+impl Sheets {
+    /// Opens the first sheet that has the header, and reads up to that row.
+    pub(super) fn open(file: File, search: &mut Search, notify: Notify) -> Result<(Self, Row, Header), String> {
         let file = archive::open(file)?;
         let (file_bytes, bytes_read) = (file.bytes, file.bytes_read.clone());
         let mut workbook = Xlsx::new(file).map_err(|_| DAMAGED)?;
         let before_search = bytes_read.get();
-        let Some(name) = choose(&mut workbook, required)? else { return Ok(None) };
+        let mut ahead = choose(&mut workbook, search, notify)?;
+        let (position, name) = ahead.pop_front().ok_or_else(|| search.failure())?;
         bytes_read.set(before_search);
-        let mut open = OpenSheet::try_new(MutBorrow::new(workbook), |workbook| Cells::open(workbook.borrow_mut(), &name))
-            .map_err(|_| DAMAGED)?;
-        let header = open.with_dependent_mut(|_, cells| cells.header(required))?;
-        Ok(header.map(|header| (Self { open, file_bytes, bytes_read }, header)))
+        let (open, row, header) = open_sheet(workbook, &name, search)?;
+        let position = (!ahead.is_empty()).then_some(position);
+        Ok((Self { open: Some(open), ahead, position, file_bytes, bytes_read }, row, header))
     }
 
-    /// Replaces `row` by the first `width` cells of the next one. Returns false at the end.
+    /// Replaces `row` by the first `width` cells of the next one. Returns false at a sheet's end.
     pub(super) fn read(&mut self, row: &mut Row, width: usize) -> Result<bool, String> {
-        let is_read = self.open.with_dependent_mut(|_, cells| cells.read(row, width))?;
-        if !is_read {
+        let is_read = self.open.as_mut().map_or(Ok(false), |open| open.with_dependent_mut(|_, cells| cells.read(row, width)));
+        is_read.map_err(|why| self.position.map_or_else(|| why.clone(), |position| format!("in sheet {position}, {why}")))
+    }
+
+    /// Moves to the header of the next sheet, if there is one.
+    pub(super) fn next(&mut self, search: &mut Search) -> Result<Option<(Row, Header)>, String> {
+        let Some(((position, name), done)) = self.ahead.pop_front().zip(self.open.take()) else {
             // The other sheets are skipped.
             self.bytes_read.set(self.file_bytes);
-        }
-        Ok(is_read)
+            return Ok(None);
+        };
+        let (open, row, header) = open_sheet(done.into_owner().into_inner(), &name, search)?;
+        (self.open, self.position) = (Some(open), Some(position));
+        Ok(Some((row, header)))
     }
 
     pub(super) fn bytes_read(&self) -> u64 {
@@ -68,26 +84,51 @@ impl Sheet {
     }
 }
 
-/// Returns the name of the sheet that has the header. One with nothing below it gives way to
-/// others. An error has the sheets' positions, because their names may be customers' names.
-fn choose(workbook: &mut Xlsx<Counted>, required: &[Column]) -> Result<Option<String>, String> {
+fn open_sheet(workbook: Xlsx<Counted>, name: &str, search: &mut Search) -> Result<(OpenSheet, Row, Header), String> {
+    let mut open = OpenSheet::try_new(MutBorrow::new(workbook), |workbook| Cells::open(workbook.borrow_mut(), name))
+        .map_err(|_| DAMAGED)?;
+    let (row, header) = open.with_dependent_mut(|_, cells| cells.header(search))?.ok_or(DAMAGED)?;
+    Ok((open, row, header))
+}
+
+/// Returns the sheets that have the header. One with nothing below it gives way to others. Messages
+/// have the sheets' positions, because their names may be customers' names.
+fn choose(workbook: &mut Xlsx<Counted>, search: &mut Search, notify: Notify) -> Result<VecDeque<(u32, String)>, String> {
     let sheets = workbook.sheets_metadata().to_vec();
     if sheets.len() > WORKBOOK_SHEETS_MAX {
         return Err(format!("it has more than {WORKBOOK_SHEETS_MAX} sheets: save one as CSV"));
     }
-    let (mut chosen, mut empty) = (None, None);
+    let (mut chosen, mut others, mut empty, mut hidden) = (VecDeque::new(), Vec::new(), None, None);
     for (position, sheet) in (1..).zip(sheets).filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet) {
         let mut cells = Cells::open(workbook, &sheet.name).map_err(|_| DAMAGED)?;
-        let Some(mut row) = cells.header(required)? else { continue };
-        let label = format!("{position}{}", if sheet.visible == SheetVisible::Visible { "" } else { " (hidden)" });
-        let width = row.cells.len();
-        if !cells.read(&mut row, width)? {
-            empty = Some(sheet.name);
-        } else if let Some((first, _)) = chosen.replace((label.clone(), sheet.name)) {
-            return Err(format!("sheets {first} and {label} both have the header: delete one, or save each as a file"));
+        let is_blank = cells.ahead.is_none();
+        search.nearest = None;
+        let Some((mut row, header)) = cells.header(search)? else {
+            others.extend((!is_blank).then(|| (position, search.nearest.take())));
+            continue;
+        };
+        if cells.read(&mut row, header.0.len())? {
+            hidden = hidden.or((sheet.visible != SheetVisible::Visible).then_some(position));
+            chosen.push_back((position, sheet.name));
+        } else {
+            empty = Some((position, sheet.name));
         }
     }
-    Ok(chosen.map(|(_, name)| name).or(empty))
+    if chosen.is_empty() {
+        search.nearest = others.into_iter().map(|(_, miss)| miss).fold(None, Miss::nearer);
+        return Ok(empty.into_iter().collect());
+    }
+    if let Some(position) = hidden.filter(|_| chosen.len() > 1) {
+        return Err(format!("sheet {position} is hidden, and has the header like another: show it, or delete it"));
+    }
+    for (position, miss) in others {
+        if let Some(Miss { row, lacks, .. }) = miss.filter(|miss| search.is_close(miss)) {
+            let name = lacks[0];
+            return Err(format!("sheet {position}, row {row} has no column for {name}: head it like the others, or delete it"));
+        }
+        notify(&format!("sheet {position} does not have the header, and is not read"));
+    }
+    Ok(chosen)
 }
 
 struct Cells<'a> {
@@ -114,11 +155,11 @@ impl<'a> Cells<'a> {
     }
 
     /// Reads up to the header. It gives up after as many bytes as in a CSV file.
-    fn header(&mut self, required: &[Column]) -> Result<Option<Row>, String> {
+    fn header(&mut self, search: &mut Search) -> Result<Option<(Row, Header)>, String> {
         let (mut row, mut bytes) = (Row::default(), 0);
         while bytes <= TABLE_ROW_BYTES_MAX && self.read(&mut row, usize::MAX)? {
-            if row.names(required) {
-                return Ok(Some(row));
+            if let Some(header) = search.header(&row) {
+                return Ok(Some((row, header)));
             }
             bytes += row.cells.as_slice().len() + row.cells.len();
         }
@@ -153,7 +194,7 @@ impl<'a> Cells<'a> {
 }
 
 /// Converts the value of a cell, or the saved result of its formula. An unusable one has a
-/// placeholder, so that its row does not count as empty.
+/// placeholder, which is `0` for a number and `#` if there is no value.
 fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
     let number = match value {
         DataRef::String(text) | DataRef::DurationIso(text) => return (text.into(), None),
@@ -163,13 +204,20 @@ fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
         DataRef::DateTimeIso(text) => return (text.into(), Some(Mark::Date)),
         DataRef::DateTime(time) => {
             let (year, month, day, hour, minute, second, ms) = time.to_ymd_hms_milli();
-            return (format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}.{ms:03}").into(), Some(Mark::Date));
+            let (date, clock) = (format!("{year}-{month:02}-{day:02}"), format!("{hour:02}:{minute:02}:{second:02}.{ms:03}"));
+            // The whole part of the number is the date, and its fraction the time of day.
+            let text = match time.as_f64() {
+                ..1.0 => clock,
+                days if days.fract() == 0.0 => date,
+                _ => format!("{date} {clock}"),
+            };
+            return (text.into(), Some(Mark::Date));
         }
-        DataRef::Float(number) => whole_number(*number),
-        DataRef::Error(_) => Err(FORMULA_ERROR),
-        DataRef::Empty => Err(NOT_CALCULATED),
+        DataRef::Float(number) => whole_number(*number).map_err(|why| ("0", why)),
+        DataRef::Error(_) => Err(("#", FORMULA_ERROR)),
+        DataRef::Empty => Err(("#", NOT_CALCULATED)),
     };
-    number.map_or_else(|why| ("#".into(), Some(Mark::Unusable(why))), |digits| (digits.into(), None))
+    number.map_or_else(|(placeholder, why)| (placeholder.into(), Some(Mark::Unusable(why))), |digits| (digits.into(), None))
 }
 
 /// A fraction never becomes text, in which 20.125 would be thousands of rupiah.

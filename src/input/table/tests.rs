@@ -9,15 +9,21 @@ use crate::limits::{
     WORKBOOK_BYTES_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX, WORKBOOK_SHEETS_MAX, WORKBOOK_STRINGS_BYTES_MAX,
 };
 
-const ID: Column = &["id"];
-const VALUE: Column = &["value"];
+const ID: Column = Column::new("id", &["id"]);
+const VALUE: Column = Column::new("value", &["value"]);
+const LAYOUT: Layout = Layout { required: &[&[ID], &[VALUE]], optional: &[] };
 const STRINGS: &str = "xl/sharedStrings.xml";
 
 /// Returns the number and the value of each row.
 fn read(bytes: &[u8]) -> Result<Vec<(u64, String)>, String> {
-    let (mut table, mut rows) = (Table::open(saved(bytes).path(), &[ID, VALUE], |_| {})?, Vec::new());
-    while table.next(ID)? {
-        rows.push((table.row, table.text(VALUE)?.to_owned()));
+    Ok(read_mapped(bytes, &[])?.into_iter().map(|(at, value)| (at.row, value)).collect())
+}
+
+fn read_mapped(bytes: &[u8], mappings: &[&str]) -> Result<Vec<(Location, String)>, String> {
+    let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text)).collect::<Result<_, _>>()?;
+    let (mut table, mut rows) = (Table::open(saved(bytes).path(), LAYOUT, &mappings, |_| {})?, Vec::new());
+    while table.next()? {
+        rows.push((table.location(), table.text(VALUE)?.to_owned()));
     }
     Ok(rows)
 }
@@ -54,7 +60,7 @@ fn cell_gives_the_value_that_a_spreadsheet_shows() {
         ("=LOWER(A1)=id", "id"),
         ("2026-10-05 10:14:51", "2026-10-05 10:14:51.000"),
         ("2026-12-31 23:59:59", "2026-12-31 23:59:59.000"),
-        ("2026-10-05", "2026-10-05 00:00:00.000"),
+        ("2026-10-05", "2026-10-05"),
         ("", ""),
     ] {
         assert_eq!(read(&with_value(entered)), Ok(vec![(2, text.to_owned())]), "{entered}");
@@ -87,14 +93,14 @@ fn unusable_cell_is_named_only_if_it_is_used() {
 
 #[test]
 fn rows_have_the_numbers_that_a_spreadsheet_shows() {
-    let table = "\nReport\n\n,Id,,Value\n,a,,1,note\n,,,\n\n,Id,,Value\n,b\n,,,,note\n,Total,,=SUM(D5:D9)=1\n,,,=D11=1";
-    assert_eq!(read(&xlsx(table)), Ok(vec![(5, "1".to_owned()), (9, String::new())]));
+    let table = "\nReport\n\n,Id,,Value\n,a,,1,note\n,,,\n\n,Id,,Value\n,b\n,,,,note\n,Value,Id\n,2,c";
+    assert_eq!(read(&xlsx(table)), Ok(vec![(5, "1".to_owned()), (9, String::new()), (12, "2".to_owned())]));
     assert_refused(&xlsx("Id,Value\na;1"), "row 2 is in one cell");
     assert_refused(&xlsx("Id;Value\na;1"), "each in a cell of its own");
 }
 
 #[test]
-fn only_one_sheet_may_have_the_table() {
+fn every_sheet_with_the_header_is_read() {
     let (table, summary) = (|| sheet("Id,Value\na,1"), || sheet("Summary\nTotal,1"));
     let mut chart = Chart::new(ChartType::Bar);
     chart.add_series().set_values(("Sheet2", 1, 1, 1, 1));
@@ -105,8 +111,36 @@ fn only_one_sheet_may_have_the_table() {
     assert_eq!(read(&xlsx("Id,Value")), Ok(Vec::new()));
     let mut hidden = table();
     hidden.set_hidden(true);
-    assert_refused(&workbook([table(), summary(), hidden]), "sheets 1 and 3 (hidden) both have the header");
-    assert_refused(&workbook([summary()]), "no sheet has a row that names the columns id, value");
+    assert_refused(&workbook([table(), summary(), hidden]), "sheet 3 is hidden");
+    assert_refused(&workbook([summary()]), "no row names the columns id, value");
+    assert_refused(&workbook([table(), sheet("Id,Nilai\nb,2")]), "sheet 2, row 1 has no column for value");
+    let days = workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b\n=1/0=#DIV/0!,,c")]);
+    assert_refused(&days, "sheet 3, row 4, column 1 (value) is an error");
+    let rows = read_mapped(&workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b")]), &[]).unwrap();
+    let rows: Vec<_> = rows.iter().map(|(at, value)| format!("{at}: {value}")).collect();
+    assert_eq!(rows, ["sheet 1, row 2: 1", "sheet 3, row 3: 2"]);
+}
+
+#[test]
+fn missing_column_is_named_and_can_be_mapped() {
+    let csv = "Laporan\nId,Value (net),Nilai 1,Nilai 2\na,1,2,3";
+    for file in [csv.as_bytes().to_vec(), csv.replace(',', ";").into_bytes(), workbook([sheet("Ringkasan"), sheet(csv)])] {
+        assert_refused(&file, "the header in row 2 has no column for value: name it with --column value=HEADING");
+        let value = |mappings: &[&str]| read_mapped(&file, mappings).map(|mut rows| rows.remove(0).1);
+        assert_eq!(value(&["Value=nilai 2"]), Ok("3".to_owned()));
+        assert_eq!(value(&["value=Id", "id=Nilai 1"]), Ok("a".to_owned()));
+        for (mappings, cause) in [
+            (&["value=Nilai 3"][..], "row 2 lacks the heading that --column value gives"),
+            (&["price=Nilai 1"], "--column price is not one of id, value"),
+            (&["value=Nilai 1", "value=Nilai 2"], "repeats a name or a heading"),
+            (&["value=Nilai 1", "id=Nilai 1"], "repeats a name or a heading"),
+            (&["value"], "must be NAME=HEADING"),
+        ] {
+            assert!(value(mappings).is_err_and(|why| why.contains(cause)), "{mappings:?}");
+        }
+    }
+    assert_eq!(read(b"Id,Value (Rp)\na,1").unwrap().len(), 1);
+    assert_eq!(read_mapped(b"Id,Value,Net\na,1,2", &["value=Net"]).unwrap()[0].1, "2");
 }
 
 #[test]
@@ -145,7 +179,7 @@ fn workbook_past_a_limit_is_refused_before_it_is_unpacked() {
     assert_refused(&declaring(good.clone(), SHEET, huge), "it unpacks to more than 4096 MiB");
     let file = saved(&good);
     file.as_file().set_len(WORKBOOK_BYTES_MAX + 1).unwrap();
-    assert!(Table::open(file.path(), &[ID], |_| {}).err().unwrap().contains("it has more than 4096 MiB"));
+    assert!(Table::open(file.path(), LAYOUT, &[], |_| {}).err().unwrap().contains("it has more than 4096 MiB"));
     let mut parts = unpack(&good);
     parts.extend((0..WORKBOOK_PARTS_MAX).map(|number| (number.to_string(), Vec::new())));
     assert_refused(&pack(&parts, Stored), "more than 10000 parts");
@@ -165,7 +199,7 @@ fn long_row_late_header_and_deep_nesting_are_refused() {
     let long = edited(&with_value("long"), STRINGS, "long", &"x".repeat(TABLE_ROW_BYTES_MAX));
     assert_refused(&long, "row 2 cannot be read: it has more than");
     let late = format!("{}Id,Value\na,1", format!("{}\n", "x".repeat(1_024)).repeat(TABLE_ROW_BYTES_MAX / 1_024));
-    assert_refused(&xlsx(&late), "no sheet has a row");
+    assert_refused(&xlsx(&late), "no row names");
     assert_refused(late.as_bytes(), "no row names");
     assert_refused(&edited(&with_value("1"), SHEET, "<v>1</v></c></row></sheetData>", &"<is>".repeat(100_000)), "damaged");
 }
@@ -174,8 +208,8 @@ fn long_row_late_header_and_deep_nesting_are_refused() {
 fn progress_follows_the_rows_to_the_size_of_the_file() {
     let rows: String = (0..10_000_u64).map(|row| format!("{row},{}\n", row.pow(3))).collect();
     let bytes = pack(&unpack(&workbook([sheet("Summary"), sheet(&format!("Id,Value\n{rows}"))])), Deflated);
-    let (mut table, mut progress) = (Table::open(saved(&bytes).path(), &[ID, VALUE], |_| {}).unwrap(), Vec::new());
-    while table.next(ID).unwrap() {
+    let (mut table, mut progress) = (Table::open(saved(&bytes).path(), LAYOUT, &[], |_| {}).unwrap(), Vec::new());
+    while table.next().unwrap() {
         progress.push(table.bytes_read() * 100 / bytes.len() as u64);
     }
     assert!(progress.is_sorted() && (35..70).contains(&progress[5_000]), "{}", progress[5_000]);

@@ -1,5 +1,7 @@
 //! Times in other forms than ISO 8601, as people, gateways and spreadsheets write them.
 
+use std::ops::Range;
+
 use super::time::{Time, Zone};
 use crate::input;
 
@@ -14,8 +16,10 @@ pub(crate) enum DateOrder {
 /// The first letters of each month, in English and in Indonesian.
 const MONTHS: [&str; 12] =
     ["jan", "feb peb", "mar", "apr", "may mei", "jun", "jul", "aug agu ags agt", "sep", "oct okt", "nov nop", "dec des"];
+const MINUTE_MS: i64 = 60 * 1_000;
+const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 const UNKNOWN: &str = "must be a time such as 2026-10-05 10:14:51";
-const AMBIGUOUS: &str = "has an ambiguous day and month: pass --date-order dmy or mdy";
+pub(crate) const AMBIGUOUS: &str = "has an ambiguous day and month: pass --date-order dmy or mdy";
 
 /// Rewrites the value of a flag so that [`Time::parse`] reads it.
 pub(crate) fn standardize(text: &str) -> Result<String, String> {
@@ -35,6 +39,23 @@ pub(crate) fn standardize(text: &str) -> Result<String, String> {
 pub(crate) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<i64, String> {
     let time = Time::parse(text).or_else(|_| Time::parse(&rewrite(text, order)?).map_err(|_| UNKNOWN))?;
     time.unix_ms(zone)
+}
+
+/// Like [`parse`], but a date without a time of day covers that whole day.
+pub(crate) fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<Range<i64>, String> {
+    let start = parse(text, zone, order)?;
+    let standard = || if Time::parse(text).is_ok() { text.to_owned() } else { rewrite(text, order).unwrap_or_default() };
+    let is_day = start % MINUTE_MS == 0 && text.parse::<i64>().is_err() && !split_zone(&standard()).0.contains(':');
+    Ok(start..start + if is_day { DAY_MS } else { 1 })
+}
+
+/// Whether it is only a time of day, such as `14:14:00`, `14.14 WIB` or `2:14 PM`.
+pub(crate) fn is_clock(text: &str) -> bool {
+    let (clock, rest) = text.split_once(' ').unwrap_or((text, ""));
+    let parts: Vec<_> = clock.split([':', '.']).collect();
+    let are_short = parts.iter().take(3).all(|part| (1..=2).contains(&part.len()) && part.parse::<u8>().is_ok());
+    // 05.10.26 can be either, and is a date only if a time follows.
+    are_short && parts.len() >= 2 && !rest.starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// Separates a last word that is a zone or an offset.
@@ -83,6 +104,20 @@ fn rewrite(text: &str, order: Option<DateOrder>) -> Result<String, &'static str>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn date_without_a_time_covers_its_day() {
+        let zone = Zone::parse("WIB").unwrap();
+        let midnight = parse("2026-10-04T17:00:00Z", zone, None).unwrap();
+        for text in ["2026-10-05", "5 Okt 2026", "05/10/2026", "2026-10-05 +07:00", "5 Oct 2026 WIB"] {
+            assert_eq!(span(text, zone, Some(DateOrder::Dmy)), Ok(midnight..midnight + DAY_MS), "{text}");
+        }
+        for text in ["2026-10-05 00:00", "5 Okt 2026 00.00", "2026-10-04T17:00:00Z", &midnight.to_string()] {
+            assert_eq!(span(text, zone, None), Ok(midnight..midnight + 1), "{text}");
+        }
+        assert!(["14:14:00.000", "14.14 WIB", "2:14 PM"].into_iter().all(is_clock));
+        assert!(!["", "14", "2026-10-05 14:14", "05.10.2026", "05.10.26 14.14", "5 Okt 2026"].into_iter().any(is_clock));
+    }
 
     #[test]
     fn every_form_gives_the_same_time_or_names_the_ambiguity() {

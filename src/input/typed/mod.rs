@@ -7,8 +7,9 @@ pub(crate) mod time;
 
 use std::time::Duration;
 
-use crate::domain::{Gateway, serial_code};
+use crate::domain::{Gateway, SettlementReference, serial_code};
 use crate::input;
+use crate::limits::{REFERENCE_DIGEST_DIGITS, SETTLEMENT_REFERENCE_CHARS_MAX};
 
 const INDONESIAN_UNITS: [(&str, &str); 7] =
     [("detik", "s"), ("menit", "min"), ("jam", "h"), ("hari", "d"), ("minggu", "w"), ("bulan", "months"), ("tahun", "y")];
@@ -36,6 +37,60 @@ pub(crate) fn whole_rupiah(text: &str) -> Option<i64> {
         _ => bare,
     };
     whole_number(whole)?.try_into().ok()
+}
+
+/// The direction that an amount's sign gives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sign {
+    Unsigned,
+    /// A plus, or the `CR` of a bank statement.
+    Credit,
+    /// The `DB` or `DR` of a bank statement.
+    Debit,
+    /// A minus or brackets. In a list of payouts it may mean a payout or its return.
+    Negative,
+}
+
+/// Parses whole rupiah with at most one sign, such as `-Rp20.000`, `Rp(20.000)` or `20,000.00 DB`.
+pub(crate) fn signed_rupiah(text: &str) -> Option<(Sign, i64)> {
+    if let Some(idr) = whole_rupiah(text) {
+        return Some((Sign::Unsigned, idr));
+    }
+    let text = text.to_ascii_lowercase().replace(['\u{2212}', '\u{2013}'], "-");
+    let bare = ["rp.", "rp", "idr"].iter().find_map(|unit| text.strip_prefix(unit)).unwrap_or(&text).trim();
+    let forms = [
+        (Sign::Negative, "(", ")"),
+        (Sign::Negative, "-", ""),
+        (Sign::Negative, "", "-"),
+        (Sign::Credit, "+", ""),
+        (Sign::Credit, "", "cr"),
+        (Sign::Debit, "", "db"),
+        (Sign::Debit, "", "dr"),
+    ];
+    forms
+        .into_iter()
+        .find_map(|(sign, before, after)| Some((sign, whole_rupiah(bare.strip_prefix(before)?.strip_suffix(after)?.trim())?)))
+}
+
+/// Returns the ledger's form of a transfer's reference. One that the ledger takes is unchanged. Any
+/// other gets dashes for its other characters, and a digest that keeps it apart from similar ones.
+/// Ledgers hold these forms, so the rule must not change.
+pub(crate) fn reference(text: &str) -> Result<String, &'static str> {
+    let text = input::trim(text).split_whitespace().collect::<Vec<_>>().join(" ");
+    if SettlementReference::new(&text).is_ok() {
+        return Ok(text);
+    }
+    if text.to_ascii_uppercase().split_once("E+").is_some_and(|(digits, _)| digits.replace(',', ".").parse::<f64>().is_ok()) {
+        return Err("was rounded by a spreadsheet: format the column as text");
+    }
+    // The ledger is permanent, so a name or an address must not get into it by mistake.
+    if !text.contains(|c: char| c.is_ascii_digit()) || text.contains(|c: char| c == '@' || c.is_control()) {
+        return Err("must be the number of the transfer, such as TRF-001 or 2912/FTSCY/WS95031");
+    }
+    let room = SETTLEMENT_REFERENCE_CHARS_MAX - REFERENCE_DIGEST_DIGITS - 1;
+    let readable: String = text.chars().take(room).map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
+    let digest = blake3::hash(text.as_bytes()).to_hex();
+    Ok(format!("{}.{}", readable.trim_matches('-'), &digest[..REFERENCE_DIGEST_DIGITS]))
 }
 
 /// Removes quotes, and the plus sign that Rust's own parser of numbers accepts.
@@ -124,6 +179,39 @@ mod tests {
             assert!(rupiah(text).is_err_and(|why| why.contains("such as 20000")), "{text}");
         }
         assert_eq!(whole_rupiah("+20000"), None, "a sign in a statement gives a direction");
+    }
+
+    #[test]
+    fn sign_is_read_in_every_accounting_form() {
+        let negative = ["-20000", "-Rp20.000", "Rp-20.000", "Rp (20.000)", "(Rp20.000,-)", "20.000,00-", "\u{2212}20,000"];
+        for (sign, texts) in [
+            (Sign::Unsigned, &["20000", "Rp20.000,-"][..]),
+            (Sign::Negative, &negative),
+            (Sign::Credit, &["+20000", "+Rp20.000", "20,000.00 CR"]),
+            (Sign::Debit, &["20,000.00 DB", "IDR 20.000 Dr"]),
+        ] {
+            texts.iter().for_each(|text| assert_eq!(signed_rupiah(text), Some((sign, 20_000)), "{text}"));
+        }
+        for text in ["", "-", "(20000", "--20000", "-20000 CR", "(-20000)", "-20000.50"] {
+            assert_eq!(signed_rupiah(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn references_that_differ_stay_apart_in_the_ledger() {
+        assert_eq!(reference(" TRF-001_a.b "), Ok("TRF-001_a.b".to_owned()));
+        assert_eq!(reference("2912/FTSCY/WS95031").unwrap(), "2912-FTSCY-WS95031.@DIGEST@");
+        assert_eq!(reference("FT 26\u{a0} 001"), reference("FT 26 001"));
+        let long = ["1", "2"].map(|end| format!("{}{end}", "7".repeat(70)));
+        let texts = ["1-2-3", "1/2/3", "1 2 3", "1/2-3", "1\\2\\3", "/1/2/3", "1/2/3é", &long[0], &long[1]];
+        let forms: std::collections::BTreeSet<_> = texts.iter().map(|text| reference(text).unwrap()).collect();
+        assert_eq!(forms.len(), texts.len());
+        for form in &forms {
+            assert_eq!(reference(form).as_ref(), Ok(form), "the ledger's own form can be typed");
+        }
+        for text in ["", "N/A", "Siti Aminah", "siti77@example.com", "1\u{1b}[2J", "1.23457E+15", "1,2e+15"] {
+            assert!(reference(text).is_err(), "{text}");
+        }
     }
 
     #[test]

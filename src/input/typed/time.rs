@@ -30,6 +30,19 @@ impl Zone {
         named.or(offset).ok_or_else(|| "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned())
     }
 
+    /// Also reads the forms that label a report's times: `+0700 UTC`, `UTC+7` and `GMT+07:00`.
+    pub(crate) fn parse_label(text: &str) -> Result<Self, String> {
+        let upper = input::unquote(text).to_ascii_uppercase();
+        let offset = ["UTC", "GMT"].into_iter().find_map(|base| upper.strip_prefix(base).or_else(|| upper.strip_suffix(base)));
+        match offset.and_then(|offset| offset.trim().split_at_checked(1)) {
+            Some((sign @ ("+" | "-"), hours)) if (1..=2).contains(&hours.len()) => {
+                Self::parse(&format!("{sign}{hours:0>2}:00"))
+            }
+            Some((sign @ ("+" | "-"), rest)) => Self::parse(&format!("{sign}{rest}")),
+            _ => Self::parse(text),
+        }
+    }
+
     pub(crate) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
         let exact = match self {
             Self::Named(zone) => zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
@@ -134,6 +147,15 @@ mod tests {
             ["UTC", "WIB"].map(|zone| Zone::parse(zone).unwrap().day_of(late).to_string()),
             ["2024-09-02", "2024-09-03"]
         );
+    }
+
+    #[test]
+    fn label_of_a_report_gives_its_zone() {
+        for label in ["+0700 UTC", "UTC+7", "gmt+07:00", "GMT +0700", "+07:00"] {
+            assert_eq!(Zone::parse_label(label), Zone::parse("+07:00"), "{label}");
+        }
+        assert_eq!(["UTC", "WITA", "UTC-10"].map(Zone::parse_label), ["UTC", "WITA", "-10:00"].map(Zone::parse));
+        assert!(["", "UTC+", "7", "UTC+7.5", "Jakarta"].into_iter().all(|label| Zone::parse_label(label).is_err()));
     }
 
     #[test]

@@ -7,23 +7,15 @@ use futures_util::{StreamExt as _, stream};
 use super::no_room;
 use crate::cli::Global;
 use crate::cli::connection::Call;
-use crate::cli::ledger::{order, recovery};
+use crate::cli::ledger::transfers::is_refusal;
+use crate::cli::ledger::{approve, has_reason, order, recovery};
 use crate::cli::output::progress::Progress;
 use crate::cli::output::{counted, note};
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::GetStatusRequest;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{PaymentOutcome, RecordPaymentRequest};
 use crate::reconciliation::{self, Reconciliation};
-
-/// Returns whether the ledger recognises a payment by its other ids.
-pub(super) async fn links_ids(global: &Global) -> Result<bool, Failure> {
-    let call = Call::read("reading the feature level");
-    let status = global.admins().send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await?;
-    Ok(status.level >= 1)
-}
 
 async fn fee_of(global: &Global, request: &RecordPaymentRequest, fee_max_idr: i64) -> Result<i64, Failure> {
     let Some(id) = request.order_id.parse().ok().filter(|_| fee_max_idr > 0) else { return Ok(0) };
@@ -43,28 +35,28 @@ async fn record(global: &Global, mut request: RecordPaymentRequest, fee_max_idr:
     Ok(recorded.outcome())
 }
 
-/// Records the `count` recordable payments, and goes on after one that the ledger refuses. Returns
-/// how many it has recorded.
-pub(super) async fn run(
-    global: &Global,
+/// Sends each recordable payment, and goes on after one that the ledger refuses.
+async fn send_each<T>(
     reconciliation: &Reconciliation,
-    count: u64,
-    fee_max_idr: i64,
-) -> Result<u64, Failure> {
+    progress: Progress,
+    send: impl AsyncFn(RecordPaymentRequest) -> Result<T, Failure>,
+    mut count: impl FnMut(T),
+) -> Result<(), Failure> {
     let comparisons = reconciliation.comparisons().map_err(no_room)?;
     let requests = comparisons.filter_map(|comparison| comparison.map(|comparison| comparison.request).transpose());
     let attempt = async |request: io::Result<RecordPaymentRequest>| {
         let request = request?;
-        Ok((request.order_id.clone(), record(global, request, fee_max_idr).await))
+        Ok((request.order_id.clone(), send(request).await))
     };
     let mut results = stream::iter(requests).map(&attempt).buffered(ROWS_IN_FLIGHT);
-    let (progress, mut issued, mut due) = (Progress::of_entries("recording", count), 0, 0);
     while let Some(result) = results.next().await {
         match result.map_err(no_room)? {
-            (_, Ok(PaymentOutcome::Applied)) => issued += 1,
-            (_, Ok(_)) => due += 1,
-            (order, Err(failure)) if matches!(failure.code, Code::Failed | Code::Usage) => {
-                note!("order {order}: {}", failure.message)
+            (_, Ok(outcome)) => count(outcome),
+            (order, Err(failure)) if has_reason(&failure, "APPROVAL_REQUIRED") => {
+                note!("order {order}: {}; have another clerk run this command with --approve", failure.message);
+            }
+            (order, Err(failure)) if is_refusal(&failure) || failure.code == Code::Usage => {
+                note!("order {order}: {}", failure.message);
             }
             (_, Err(failure)) => {
                 let next = format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next);
@@ -74,6 +66,30 @@ pub(super) async fn run(
         progress.advance(1);
     }
     progress.finish();
+    Ok(())
+}
+
+/// Approves the `count` recordable payments as the second clerk. Returns how many it has approved.
+pub(super) async fn consent(global: &Global, reconciliation: &Reconciliation, count: u64) -> Result<u64, Failure> {
+    let send =
+        async |it: RecordPaymentRequest| approve::send(global, (&it.gateway, &it.payment_id), approve::payment(&it)).await;
+    let mut approved = 0;
+    send_each(reconciliation, Progress::of_entries("approving", count), send, |_| approved += 1).await?;
+    note!("approved {}: another clerk now runs the same command without --approve", counted(approved, "payment"));
+    Ok(approved)
+}
+
+/// Records the `count` recordable payments. Returns how many it has recorded.
+pub(super) async fn run(
+    global: &Global,
+    reconciliation: &Reconciliation,
+    count: u64,
+    fee_max_idr: i64,
+) -> Result<u64, Failure> {
+    let (mut issued, mut due) = (0, 0);
+    let send = async |request| record(global, request, fee_max_idr).await;
+    let tally = |outcome| *if outcome == PaymentOutcome::Applied { &mut issued } else { &mut due } += 1;
+    send_each(reconciliation, Progress::of_entries("recording", count), send, tally).await?;
     note!("recorded {}: {issued} issued stamps, and {due} left a refund due", counted(issued + due, "payment"));
     if due > 0 && recovery::state(global).await.is_some_and(|state| state.open) {
         note!(

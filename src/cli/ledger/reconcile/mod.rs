@@ -9,7 +9,10 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 
+use super::approve::ApproveArgs;
+use super::feature_level;
 use super::list::each_payment;
+use super::transfers::ColumnArgs;
 use crate::cli::Global;
 use crate::cli::output::pages::{self, Page};
 use crate::cli::output::progress::Progress;
@@ -23,10 +26,11 @@ use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::ListPaymentsRequest;
 use crate::reconciliation::{Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict};
 
-const COLUMNS: [&str; 7] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem"];
+const COLUMNS: [&str; 9] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem", "next", "sheet"];
 
 #[derive(Debug, Args)]
 #[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
+#[command(mut_arg("approve", |approve| approve.requires("apply")))]
 pub(crate) struct ReconcileArgs {
     /// The statement, in CSV or xlsx
     file: PathBuf,
@@ -52,6 +56,10 @@ pub(crate) struct ReconcileArgs {
     date_order: Option<DateOrder>,
     #[command(flatten)]
     period: PeriodArgs,
+    #[command(flatten)]
+    layout: ColumnArgs,
+    #[command(flatten)]
+    approval: ApproveArgs,
 }
 
 fn parse_source(text: &str) -> Result<Source, &'static str> {
@@ -67,18 +75,18 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         return Err(Failure::new(Code::RefusedForSafety, "there is no terminal at which to confirm --apply", "add --yes"));
     }
     let mut intake = read_statement(args)?;
-    let links_ids = args.gateway == Source::Xendit && apply::links_ids(global).await?;
+    let level = feature_level(global).await?;
     let mut added = Ok(());
     let add = |payment| {
         if added.is_ok() {
-            added = intake.add(payment);
+            added = intake.add(&payment);
         }
     };
     let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
-    let reconciliation = added.and_then(|()| intake.finish(links_ids)).map_err(no_room)?;
+    let reconciliation = added.and_then(|()| intake.finish(level)).map_err(no_room)?;
     if let Some(refunds) = reconciliation.unplaced_refunds {
-        let (count, row) = (counted(refunds.count, "refund"), refunds.example_row);
-        note!("warning: no order is named by {count}, as in row {row}: check the dashboard");
+        let (count, row) = (counted(refunds.count, "refund"), refunds.example);
+        note!("warning: no order is named by {count}, as in {row}: check the dashboard");
     }
     let totals = compare(global.output, &reconciliation, !args.summary).await?;
     print_totals(global.output, &totals, reconciliation.not_compared, args.summary);
@@ -89,12 +97,17 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let (recordable, mut open) = (totals.recordable, totals.differences());
     let mut next = "docs/finance/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
+        let verb = if args.approval.approve { "Approve" } else { "Record" };
         let question =
-            format!("Record {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
+            format!("{verb} {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
         if !args.yes && !output::agrees(&question) {
             return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
         }
-        open -= apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0)).await?;
+        open -= if args.approval.approve {
+            apply::consent(global, &reconciliation, recordable.payments).await?
+        } else {
+            apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0)).await?
+        };
     } else if recordable.payments > 0 {
         next = "--apply records the missing payments that have no problem; docs/finance/reconciliation.md explains the others";
     }
@@ -116,7 +129,8 @@ fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
     };
     let bounds = args.period.bounds()?;
     let notify = |remark: &str| note!("note: {remark}");
-    let statement = Statement::open(&args.file, args.gateway, args.period.zone, args.date_order, notify).map_err(refused)?;
+    let times = (args.period.zone, args.date_order);
+    let statement = Statement::open(&args.file, args.gateway, times, &args.layout.columns, notify).map_err(refused)?;
     let progress = Progress::of_bytes("reading the statement", args.file.metadata().map_or(0, |stat| stat.len()));
     let intake = Intake::read(statement, bounds, |bytes| progress.advance(bytes));
     progress.finish();
@@ -174,11 +188,13 @@ fn describe(comparison: Comparison) -> Record {
     let values = [
         json!(comparison.verdict.name()),
         json!(comparison.order_id),
-        json!(comparison.row),
+        json!(comparison.location.map(|at| at.row)),
         json!(comparison.gateway_idr),
         json!(comparison.payment),
         json!(comparison.ledger_idr),
         json!(comparison.problem.map(|problem| problem.to_string())),
+        json!(comparison.next),
+        json!(comparison.location.and_then(|at| at.sheet)),
     ];
     COLUMNS.into_iter().zip(values).collect()
 }

@@ -6,24 +6,21 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
-use super::{Client, has_reason};
+use super::Client;
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::ledger::approve::ApproveArgs;
+use crate::cli::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
 use crate::cli::output::{self, Format, Record, counted, note, rupiah};
-use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{
-    FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest,
-};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{GetPaymentRequest, Payment, ReversalKind};
+use crate::proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
 use crate::reconciliation::payouts::{self, Payout};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("source").required(true).multiple(true))]
+#[command(mut_arg("approve", |approve| approve.conflicts_with_all(["dry_run", "no_payouts"])))]
 pub(crate) struct FinishArgs {
     /// A CSV or xlsx file with the columns payment, amount and reference, and optionally status, as
     /// for `refund settle --file`; may be repeated
@@ -42,62 +39,66 @@ pub(crate) struct FinishArgs {
     /// Show which transfers the ledger lacks, and change nothing
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    layout: ColumnArgs,
+    #[command(flatten)]
+    approval: ApproveArgs,
 }
 
-const COLUMNS: [&str; 8] = ["file", "row", "payment", "amount_idr", "reference", "outcome", "loss_idr", "message"];
+const COLUMNS: [&str; 9] = ["file", "row", "payment", "amount_idr", "reference", "outcome", "loss_idr", "message", "sheet"];
 
-struct Transfer<'a> {
+/// The file of a row.
+#[derive(Clone, Copy)]
+struct Origin<'a> {
     file: &'a Path,
     is_at_gateway: bool,
-    payout: Payout,
 }
 
-/// The result of one row.
-#[derive(Debug)]
-enum Verdict {
-    Recorded { effect: PayoutEffect, loss_idr: i64 },
-    AlreadyRecorded,
-    WouldRecord,
-    NotPaidOut,
-    Pending,
-    PaymentUnknown,
-    Refused(String),
-}
-
-impl Verdict {
-    const fn name(&self) -> &'static str {
-        match self {
-            Self::Recorded { effect: PayoutEffect::VoidedAndSettled, .. } => "voided_and_settled",
-            Self::Recorded { effect: PayoutEffect::Reversed, .. } => "reversed",
-            Self::Recorded { .. } => "settled",
-            Self::AlreadyRecorded => "already_recorded",
-            Self::WouldRecord => "would_record",
-            Self::NotPaidOut => "not_paid_out",
-            Self::Pending => "pending",
-            Self::PaymentUnknown => "payment_unknown",
-            Self::Refused(_) => "refused",
-        }
+const fn outcome(verdict: &Verdict) -> &'static str {
+    match verdict {
+        Verdict::Recorded { effect: PayoutEffect::VoidedAndSettled, .. } => "voided_and_settled",
+        Verdict::Recorded { effect: PayoutEffect::Reversed, .. } => "reversed",
+        Verdict::Recorded { .. } => "settled",
+        Verdict::AlreadyRecorded | Verdict::AlreadyBounced => "already_recorded",
+        Verdict::Bounced(_) => "bounced",
+        Verdict::WouldRecord => "would_record",
+        Verdict::Approved => "approved",
+        Verdict::NotPaidOut | Verdict::CameBack => "not_paid_out",
+        Verdict::Pending => "pending",
+        Verdict::PaymentUnknown(_) => "payment_unknown",
+        Verdict::Refused(_) => "refused",
     }
+}
 
-    /// Says what to do, if the row keeps the recovery open.
-    fn obstacle(&self) -> Option<&str> {
-        match self {
-            Self::Pending => Some("wait until the transfer has succeeded or failed, and export the file again"),
-            Self::PaymentUnknown => Some("record its payment first, with `stampede reconcile --apply` or `stampede order pay`"),
-            Self::Refused(why) => Some(why),
-            Self::Recorded { .. } | Self::AlreadyRecorded | Self::WouldRecord | Self::NotPaidOut => None,
+/// Says what to do, if the row keeps the recovery open.
+fn obstacle(verdict: &Verdict) -> Option<&str> {
+    match verdict {
+        Verdict::Pending => Some("wait until the transfer has succeeded or failed, and export the file again"),
+        Verdict::PaymentUnknown(_) => {
+            Some("record its payment first, with `stampede reconcile --apply` or `stampede order pay`")
         }
+        Verdict::Refused(why) => Some(why),
+        _ => None,
     }
 }
 
 pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failure> {
-    let transfers = read(args)?;
+    let (payouts, origins) = read(args)?;
     // Before any payout: one for a payment that lacks its order would be taken for that refund.
     check_ready(&super::fetch(global).await?, args)?;
-    let mut verdicts = Vec::new();
-    let outcome = record_and_finish(global, args, &transfers, &mut verdicts).await;
-    let rows: Vec<Record> = transfers.iter().zip(&verdicts).map(|(transfer, verdict)| describe(transfer, verdict)).collect();
-    let is_finished = outcome.is_ok() && !args.dry_run;
+    let mode = match (args.dry_run, args.approval.approve) {
+        (true, _) => Mode::DryRun,
+        (_, true) => Mode::Approve,
+        _ => Mode::Record,
+    };
+    let (verdicts, stopped) = Recorder::new(global, mode, true).run(&payouts, |index| origins[index].is_at_gateway).await;
+    let outcome = match stopped {
+        Some((_, failure)) => Err(Failure { next: format!("the command is safe to repeat; {}", failure.next), ..failure }),
+        None => finish(global, args, verdicts.values().filter_map(obstacle).count(), mode).await,
+    };
+    let rows: Vec<Record> =
+        verdicts.iter().map(|(index, verdict)| describe(origins[*index], &payouts[*index], verdict)).collect();
+    let is_finished = outcome.is_ok() && mode == Mode::Record;
     if matches!(global.output, Format::Json | Format::Yaml) {
         let record = vec![("finished", json!(is_finished)), ("dry_run", json!(args.dry_run)), ("payouts", output::array(rows))];
         output::print_record(global.output, record);
@@ -105,24 +106,26 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
         output::print_records(global.output, &COLUMNS, rows);
     }
     outcome?;
-    if is_finished {
-        note!("the recovery is finished: `stampede refund list` shows the refunds that are still due");
-    } else {
-        note!("nothing was changed; run the command without --dry-run to finish the recovery");
-    }
+    let next = match mode {
+        Mode::Record => "the recovery is finished: `stampede refund list` shows the refunds that are still due",
+        Mode::Approve => "approved, and not yet recorded: another clerk now runs the same command without --approve",
+        Mode::DryRun => "nothing was changed; run the command without --dry-run to finish the recovery",
+    };
+    note!("{next}");
     Ok(())
 }
 
-fn read(args: &FinishArgs) -> Result<Vec<Transfer<'_>>, Failure> {
+fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
     let files = args.payouts.iter().map(|file| (file, false)).chain(args.gateway_payouts.iter().map(|file| (file, true)));
-    let mut transfers = Vec::new();
+    let (mut all, mut origins) = (Vec::new(), Vec::new());
     for (file, is_at_gateway) in files {
         let next = "nothing was changed; correct the file, or pass --no-payouts if there were none";
         let unusable = |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), next);
-        let payouts = payouts::read(file, |remark| note!("note: {remark}")).map_err(unusable)?;
-        transfers.extend(payouts.into_iter().map(|payout| Transfer { file, is_at_gateway, payout }));
+        all.extend(payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}")).map_err(unusable)?);
+        origins.resize(all.len(), Origin { file, is_at_gateway });
     }
-    Ok(transfers)
+    payouts::relate(&mut all);
+    Ok((all, origins))
 }
 
 fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), Failure> {
@@ -148,27 +151,14 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
     }
 }
 
-/// Appends a verdict for each transfer. Goes on after a refusal, and stops if the cluster does not
-/// answer.
-async fn record_and_finish(
-    global: &Global,
-    args: &FinishArgs,
-    transfers: &[Transfer<'_>],
-    verdicts: &mut Vec<Verdict>,
-) -> Result<(), Failure> {
-    let mut results =
-        stream::iter(transfers).map(|transfer| account_for(global, transfer, args.dry_run)).buffered(ROWS_IN_FLIGHT);
-    while let Some(result) = results.next().await {
-        let interrupted = |it: Failure| Failure { next: format!("the command is safe to repeat; {}", it.next), ..it };
-        verdicts.push(result.map_err(interrupted)?);
-    }
-    let left = verdicts.iter().filter_map(Verdict::obstacle).count();
+/// Finishes the recovery unless some transfers are `left`.
+async fn finish(global: &Global, args: &FinishArgs, left: usize, mode: Mode) -> Result<(), Failure> {
     if left > 0 {
         let message = format!("the recovery was not finished: the ledger cannot account for {}", counted(left, "transfer"));
         let next = "follow each row's message, and run the command again; docs/operate/after-a-restore.md has the details";
         return Err(Failure::new(Code::VerificationFailed, message, next));
     }
-    if args.dry_run {
+    if mode != Mode::Record {
         return Ok(());
     }
     // A gateway may have delivered another payment meanwhile.
@@ -177,65 +167,12 @@ async fn record_and_finish(
     global.admins().send(&call, Client::finish_recovery, &FinishRecoveryRequest {}).await.map(drop)
 }
 
-async fn account_for(global: &Global, transfer: &Transfer<'_>, is_dry_run: bool) -> Result<Verdict, Failure> {
-    let payout = &transfer.payout;
-    if !payout.is_paid {
-        return Ok(if payout.is_pending { Verdict::Pending } else { Verdict::NotPaidOut });
-    }
-    match record(global, transfer, is_dry_run).await {
-        Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => Ok(Verdict::PaymentUnknown),
-        Err(failure) if matches!(failure.code, Code::Failed | Code::NotFound) => Ok(Verdict::Refused(failure.message)),
-        other => other,
-    }
-}
-
-async fn record(global: &Global, transfer: &Transfer<'_>, is_dry_run: bool) -> Result<Verdict, Failure> {
-    let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = transfer.payout.request.clone();
-    if is_dry_run || transfer.is_at_gateway {
-        let message =
-            GetPaymentRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), ..GetPaymentRequest::default() };
-        let call = Call::read("reading the payment");
-        let found = global.servers().send(&call, IssuanceServiceClient::get_payment, &message).await?;
-        let verdict = predict(transfer, &found.payment.unwrap_or_default());
-        if is_dry_run || matches!(verdict, Verdict::AlreadyRecorded) {
-            return Ok(verdict);
-        }
-    }
-    let call =
-        Call::write("recording the payout", format!("stampede payment get {gateway}/{payment_id}"), "repeat the command");
-    let message = RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference };
-    let recorded = global.admins().send(&call, Client::record_lost_payout, &message).await?;
-    Ok(if recorded.receipt.is_some_and(|receipt| receipt.replayed) {
-        Verdict::AlreadyRecorded
-    } else {
-        Verdict::Recorded { effect: recorded.effect(), loss_idr: recorded.loss_idr }
-    })
-}
-
-fn predict(transfer: &Transfer<'_>, paid: &Payment) -> Verdict {
-    let SettleRefundRequest { amount_idr, reference, .. } = &transfer.payout.request;
-    let mut reversals = paid.reversals.iter().filter(|it| it.kind() == ReversalKind::Refund && it.amount_idr == *amount_idr);
-    if reversals.any(|reversal| transfer.is_at_gateway || reversal.reference == *reference) {
-        return Verdict::AlreadyRecorded;
-    }
-    match paid.refund.as_ref().and_then(|refund| Some((refund.amount_idr, &refund.settled.as_ref()?.reference))) {
-        None => Verdict::WouldRecord,
-        Some(settled) if settled == (*amount_idr, reference) => Verdict::AlreadyRecorded,
-        Some((amount, other)) => Verdict::Refused(format!("its refund was settled by transfer {other} of {}", rupiah(amount))),
-    }
-}
-
-fn describe(Transfer { file, payout, .. }: &Transfer<'_>, verdict: &Verdict) -> Record {
-    let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = &payout.request;
-    let values = [
-        json!(file.display().to_string()),
-        json!(payout.row),
-        json!(format!("{gateway}/{payment_id}")),
-        json!(amount_idr),
-        json!(reference),
-        json!(verdict.name()),
-        json!(if let Verdict::Recorded { loss_idr, .. } = verdict { Some(loss_idr) } else { None }),
-        json!(verdict.obstacle()),
+fn describe(origin: Origin<'_>, payout: &Payout, verdict: &Verdict) -> Record {
+    let result = vec![
+        ("outcome", json!(outcome(verdict))),
+        ("loss_idr", json!(if let Verdict::Recorded { loss_idr, .. } = verdict { Some(loss_idr) } else { None })),
+        ("message", json!(obstacle(verdict).map(str::to_owned).or_else(|| verdict.message(payout)))),
+        ("sheet", json!(payout.location.sheet)),
     ];
-    COLUMNS.into_iter().zip(values).collect()
+    [vec![("file", json!(origin.file.display().to_string()))], transfers::describe(payout), result].concat()
 }

@@ -94,8 +94,3 @@ pub(crate) fn remark(state: &RecoveryState) -> Option<&'static str> {
         state.open.then_some("the recovery after a restore is open, so refunds are held: see `stampede recover status`")
     }
 }
-
-/// Whether the node refused a call for this reason.
-pub(super) fn has_reason(failure: &Failure, reason: &str) -> bool {
-    failure.message.ends_with(&format!("({reason})"))
-}

@@ -6,9 +6,9 @@ use std::path::Path;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
-use super::has_reason;
 use crate::cli::Global;
 use crate::cli::connection::Call;
+use crate::cli::ledger::has_reason;
 use crate::cli::output::progress::Progress;
 use crate::cli::output::{self, Record, counted, note};
 use crate::input;

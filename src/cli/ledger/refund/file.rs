@@ -1,0 +1,92 @@
+//! `refund settle --file`: records the payouts in a bank's or a gateway's file.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::json;
+
+use crate::cli::Global;
+use crate::cli::ledger::approve::ApproveArgs;
+use crate::cli::ledger::has_reason;
+use crate::cli::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
+use crate::cli::output::{self, Record, counted, note, rupiah};
+use crate::input::table::Location;
+use crate::operations::exit::{Code, Failure};
+use crate::reconciliation::payouts::{self, Payout};
+
+const COLUMNS: [&str; 7] = ["row", "payment", "amount_idr", "reference", "outcome", "message", "sheet"];
+
+#[derive(Debug, Args)]
+#[command(mut_arg("columns", |columns| columns.requires("file").conflicts_with("reference")))]
+pub(super) struct FileArgs {
+    /// Settle every payout in a CSV or xlsx file with the columns payment, amount and reference,
+    /// and optionally status. A transfer that failed or came back makes its refund due again
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["payment", "amount_idr", "reference"])]
+    pub(super) file: Option<PathBuf>,
+    /// The file lists refunds that were made at the gateway, so a row is no second payout if the
+    /// gateway's notification has already settled its refund
+    #[arg(long, requires = "file")]
+    at_gateway: bool,
+    #[command(flatten)]
+    layout: ColumnArgs,
+}
+
+fn interrupted(row: Location, failure: Failure) -> Failure {
+    let next = if has_reason(&failure, "RECOVERY_OPEN") {
+        "pay nothing more out, and give this file to `stampede recover finish --payouts`: see `stampede recover status`"
+    } else {
+        "other rows may be unrecorded too: run the command again, which is safe"
+    };
+    Failure::new(failure.code, format!("{row}: {}", failure.message), next)
+}
+
+/// Goes on after a row that the ledger refuses, and stops when the cluster does not answer.
+pub(super) async fn run(global: &Global, file: &Path, args: &FileArgs, approval: ApproveArgs) -> Result<(), Failure> {
+    let unusable =
+        |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), "nothing was settled; correct the file");
+    let payouts = payouts::read(file, &args.layout.columns, false, |remark| note!("note: {remark}")).map_err(unusable)?;
+    let recorder = Recorder::new(global, if approval.approve { Mode::Approve } else { Mode::Record }, false);
+    let (verdicts, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
+    let rows = || verdicts.iter().map(|(index, verdict)| (&payouts[*index], verdict));
+    output::print_records(global.output, &COLUMNS, rows().map(describe).collect());
+
+    let with = |wanted| rows().filter(move |(_, verdict)| outcome(verdict) == wanted).map(|(payout, _)| payout);
+    let sum = |wanted| rupiah(with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add));
+    let all = counted(payouts.len(), "row");
+    if approval.approve {
+        let (count, sum) = (with("approved").count(), sum("approved"));
+        note!("{count} of {all} approved, total {sum}: another clerk now runs the same command without --approve");
+    } else {
+        note!("{} of {all} settled now, total {}", with("settled").count(), sum("settled"));
+    }
+    if let bounced @ 1.. = with("bounced").count() {
+        note!("warning: {} came back: `stampede refund list` shows what is due again", counted(bounced, "transfer"));
+    }
+    if let Some((index, failure)) = stopped {
+        return Err(interrupted(payouts[index].location, failure));
+    }
+    let next = "follow each row's message, and pay none of those refunds again until then: its money may have left";
+    match with("refused").count() {
+        0 => Ok(()),
+        refused => Err(Failure::new(Code::VerificationFailed, format!("the ledger refused {}", counted(refused, "row")), next)),
+    }
+}
+
+const fn outcome(verdict: &Verdict) -> &'static str {
+    match verdict {
+        Verdict::Recorded { .. } => "settled",
+        Verdict::AlreadyRecorded => "already_settled",
+        Verdict::Bounced(_) => "bounced",
+        Verdict::AlreadyBounced => "already_bounced",
+        Verdict::NotPaidOut | Verdict::Pending | Verdict::WouldRecord => "not_paid_out",
+        Verdict::Approved => "approved",
+        Verdict::CameBack | Verdict::PaymentUnknown(_) | Verdict::Refused(_) => "refused",
+    }
+}
+
+fn describe((payout, verdict): (&Payout, &Verdict)) -> Record {
+    let pending = matches!(verdict, Verdict::Pending).then(|| "it has no result yet, so its refund is still due".to_owned());
+    let (message, sheet) = (pending.or_else(|| verdict.message(payout)), payout.location.sheet);
+    let result = vec![("outcome", json!(outcome(verdict))), ("message", json!(message)), ("sheet", json!(sheet))];
+    [transfers::describe(payout), result].concat()
+}

@@ -1,0 +1,77 @@
+//! Payments of the ledger for the tests of statements and payout files.
+
+use crate::proto::v1::{FailedTransfer, Payment, PaymentName, Refund, RefundAttempt, Reversal, ReversalKind, Settlement};
+
+pub(super) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
+/// 2026-11-03 09:30:07 in WIB.
+pub(super) const PAID_AT_MS: i64 = 1_793_673_007_000;
+pub(super) const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
+
+/// Rp20,000 for [`ORDER`], whose id replaces a `@` in `name`.
+pub(super) fn paid(name: &str) -> Payment {
+    let name = name.replace('@', ORDER);
+    let (gateway, payment_id) = name.split_once('/').unwrap();
+    let name = Some(PaymentName { gateway: gateway.into(), payment_id: payment_id.into() });
+    Payment { name, order_id: ORDER.into(), amount_idr: 20_000, recorded_at_ms: PAID_AT_MS, ..Payment::default() }
+}
+
+impl Payment {
+    pub(super) fn at(self, recorded_at_ms: i64) -> Self {
+        Self { recorded_at_ms, ..self }
+    }
+
+    pub(super) fn alias(self, id: &str) -> Self {
+        Self { aliases: vec![id.into()], ..self }
+    }
+
+    pub(super) fn reversed(mut self, kind: ReversalKind, reference: &str, amount_idr: i64, reversed_at_ms: i64) -> Self {
+        let reference = reference.into();
+        self.reversals.push(Reversal { reference, kind: kind.into(), amount_idr, reversed_at_ms, ..Reversal::default() });
+        self
+    }
+
+    pub(super) fn refunded(self, reference: &str, amount_idr: i64) -> Self {
+        self.reversed(ReversalKind::Refund, reference, amount_idr, PAID_AT_MS)
+    }
+
+    pub(super) fn charged_back(self, reference: &str) -> Self {
+        self.reversed(ReversalKind::Chargeback, reference, 20_000, PAID_AT_MS)
+    }
+
+    /// Undoes the last reversal.
+    pub(super) fn undone(mut self) -> Self {
+        let reversal = self.reversals.pop().unwrap();
+        let (reference, amount_idr) = (reversal.reference.clone(), reversal.amount_idr);
+        self.failed_transfers.push(FailedTransfer { reference, amount_idr, reversal: Some(reversal), ..Default::default() });
+        self
+    }
+
+    pub(super) fn bounced(mut self, reference: &str, amount_idr: i64) -> Self {
+        self.failed_transfers.push(FailedTransfer { reference: reference.into(), amount_idr, ..FailedTransfer::default() });
+        self
+    }
+
+    pub(super) fn disputed(self, reference: &str) -> Self {
+        Self { open_disputes: vec![reference.into()], ..self }
+    }
+
+    pub(super) fn due(self, amount_idr: i64) -> Self {
+        Self { refund: Some(Refund { amount_idr, ..Refund::default() }), ..self }
+    }
+
+    pub(super) fn settled(self, reference: &str, amount_idr: i64) -> Self {
+        let settled = Some(Settlement { reference: reference.into(), ..Settlement::default() });
+        Self { refund: Some(Refund { amount_idr, settled, ..Refund::default() }), ..self }
+    }
+
+    pub(super) fn attempt(mut self, link: u32, state: &str, reference: &str) -> Self {
+        let (state, reference, key) = (state.into(), reference.into(), "stp-key-1".into());
+        let attempt = RefundAttempt { link, state, reference, key, amount_idr: 20_000, ..RefundAttempt::default() };
+        self.refund.get_or_insert_default().attempt = Some(attempt);
+        self
+    }
+
+    pub(super) fn paid_by_link(self, link: u32, reference: &str) -> Self {
+        Self { paid_links: vec![reference.into()], ..self.settled(reference, 20_000).attempt(link, "paid", reference) }
+    }
+}

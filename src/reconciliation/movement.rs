@@ -1,0 +1,239 @@
+//! Meaning of a statement's row, from its type and status (docs.midtrans.com, "Transaction History
+//! Values"; docs.xendit.co, "Balance report" and "Detailed transactions report").
+//!
+//! The type decides first, so the status of a top-up or a withdrawal is never read.
+
+use serde::{Deserialize, Serialize};
+
+use crate::domain::payment::method::PaymentMethod;
+use crate::input::gateway::{Source, midtrans_method, xendit_method};
+use crate::input::table::{Column, Table};
+use crate::input::typed::Sign;
+
+pub(super) const AMOUNT: Column = Column::new("amount", &["amount", "grossamount"]);
+pub(super) const STATUS: Column = Column::new("status", &["transactionstatus", "status"]);
+pub(super) const TYPE: Column = Column::new("type", &["transactiontype", "type"]);
+pub(super) const LINE_TYPE: Column = Column::new("line-type", &["linetype"]);
+pub(super) const DIRECTION: Column = Column::new("direction", &["debitorcredit"]);
+pub(super) const METHOD: Column = Column::new("method", &["paymentmethod", "paymenttype", "channel"]);
+pub(super) const CHANNEL: Column = Column::new("channel", &["paymentchannel", "channelname"]);
+const FEE: Column = Column::new("fee", &["fee", "totalfee"]);
+
+/// Parts of the types whose names may also contain `payment` or `refund`.
+const CHARGES_TO_SELLER: [&str; 6] = ["fee", "tax", "loan", "repayment", "remittance", "billing"];
+const OWN_MONEY: [&str; 11] = [
+    "topup",
+    "withdrawal",
+    "transfer",
+    "wallettransaction",
+    "deposit",
+    "adjustment",
+    "cashback",
+    "conversion",
+    "forex",
+    "reserve",
+    "vat",
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Movement {
+    // The states of a payment, each later than the one before.
+    /// Money came in, by a type that is not known.
+    Unknown,
+    /// Paid, but the gateway may still deny it.
+    Captured,
+    Paid,
+    /// Paid, and a refund of it is in flight.
+    Refunding,
+    PartlyReversed,
+    /// The whole payment went back.
+    Reversed,
+    /// An attempt was denied or cancelled. It is a reversal if the same transaction was paid
+    /// before.
+    Denied,
+
+    // The states of a transfer to the buyer that has a row of its own.
+    Sending,
+    Sent,
+    /// It may or may not have been reported as sent before.
+    Failed,
+    /// Its money was credited again.
+    CameBack,
+}
+
+impl Movement {
+    pub(super) fn is_payment(self) -> bool {
+        self <= Self::Refunding
+    }
+
+    pub(super) fn is_transfer(self) -> bool {
+        self >= Self::Sending
+    }
+
+    pub(super) fn is_failure(self) -> bool {
+        self >= Self::Failed
+    }
+}
+
+/// The way in which money went back to the buyer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Way {
+    Refund,
+    PartialRefund,
+    Chargeback,
+    /// The refund's payout link with this number.
+    Link(u32),
+}
+
+#[derive(PartialEq)]
+enum Kind {
+    Payment,
+    /// A refund or a chargeback.
+    Return,
+    Payout,
+    /// It moves the seller's own money.
+    Other,
+    Unknown,
+}
+
+fn has_any(word: &str, parts: &[&str]) -> bool {
+    parts.iter().any(|part| word.contains(part))
+}
+
+fn is_chargeback(word: &str) -> bool {
+    has_any(word, &["chargeback", "dispute"])
+}
+
+fn is_undoing(word: &str) -> bool {
+    has_any(word, &["reversal", "reversed", "void"])
+}
+
+fn is_return(word: &str) -> bool {
+    word.contains("refund") || is_chargeback(word) || is_undoing(word)
+}
+
+fn kind_of(word: &str) -> Kind {
+    match word {
+        _ if has_any(word, &CHARGES_TO_SELLER) => Kind::Other,
+        _ if word.contains("refund") || is_chargeback(word) => Kind::Return,
+        _ if word.ends_with("payment") || word == "pembayaran" => Kind::Payment,
+        _ if has_any(word, &["disbursement", "payout"]) => Kind::Payout,
+        _ if has_any(word, &OWN_MONEY) => Kind::Other,
+        _ if is_undoing(word) => Kind::Return,
+        _ => Kind::Unknown,
+    }
+}
+
+/// Returns what the current row states, or `None` if it concerns no buyer's money. `link` is the
+/// payout link that its reference names.
+pub(super) fn read(source: Source, table: &Table, link: Option<u32>) -> Result<Option<(Movement, Way)>, String> {
+    let kind = table.word(TYPE)?;
+    let class = match kind_of(&kind) {
+        // Some exports have no type, or name the method in its place.
+        _ if source == Source::Midtrans && (kind.is_empty() || method_in(source, table, &[TYPE]).is_some()) => Kind::Payment,
+        Kind::Payout | Kind::Unknown if link.is_some() => Kind::Payout,
+        Kind::Payout | Kind::Other => return Ok(None),
+        class => class,
+    };
+    let status = table.word(STATUS)?;
+    let way = match link {
+        Some(link) if class == Kind::Payout => Way::Link(link),
+        _ if is_chargeback(&kind) || is_chargeback(&status) => Way::Chargeback,
+        _ if kind.contains("partial") || status.contains("partial") => Way::PartialRefund,
+        _ => Way::Refund,
+    };
+    let sign = table.rupiah(AMOUNT).map_or(Sign::Unsigned, |(sign, _)| sign);
+    let is_debit = matches!(sign, Sign::Negative | Sign::Debit);
+    let movement = match class {
+        _ if table.has(LINE_TYPE) && table.has(DIRECTION) => of_balance_line(table, &class)?,
+        Kind::Return | Kind::Payout => Some(of_transfer(table, &status, &kind, sign)?),
+        // Only the sign shows that the amount is the refund's, and not the payment's.
+        Kind::Payment if is_debit && is_return(&status) && !is_undoing(&status) => Some(Movement::Sent),
+        Kind::Payment => of_payment(source, table, &status)?,
+        _ if is_debit => None,
+        _ => of_payment(source, table, &status).ok().flatten().filter(|it| it.is_payment()).map(|_| Movement::Unknown),
+    };
+    if is_debit && movement.is_some_and(Movement::is_payment) {
+        return Err(table.bad(AMOUNT, "is negative, but the row is a payment: correct its type or its sign"));
+    }
+    Ok(movement.map(|movement| (movement, way)))
+}
+
+fn unknown_status(table: &Table) -> String {
+    table.bad(STATUS, "is not one of the gateway's transaction statuses")
+}
+
+fn of_payment(source: Source, table: &Table, status: &str) -> Result<Option<Movement>, String> {
+    Ok(Some(match status {
+        "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => return Ok(None),
+        "cancel" | "cancelled" | "canceled" | "deny" | "denied" => return Ok(Some(Movement::Denied)),
+        "refundpending" => Movement::Refunding,
+        _ if is_return(status) && status.contains("partial") => Movement::PartlyReversed,
+        _ if is_return(status) => Movement::Reversed,
+        "settlement" | "settled" => Movement::Paid,
+        "success" | "successful" | "succeeded" if source == Source::Xendit || is_success_final(table) => Movement::Paid,
+        "capture" | "success" | "successful" => Movement::Captured,
+        _ => return Err(unknown_status(table)),
+    }))
+}
+
+/// Midtrans' list of transactions calls a card's capture a success, which can still be cancelled.
+/// Its balance statement, which has the fees, lists only money that has arrived.
+fn is_success_final(table: &Table) -> bool {
+    let has_transaction_status = STATUS.alternatives().take(1).any(|column| table.has(column));
+    let is_balance = table.has(TYPE) && table.has(FEE) && !has_transaction_status;
+    is_balance || method(Source::Midtrans, table).is_some_and(|method| method != PaymentMethod::Card)
+}
+
+fn of_transfer(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Movement, String> {
+    let undoes_return = is_undoing(kind) && (kind.contains("refund") || is_chargeback(kind));
+    Ok(match status {
+        "pending" | "refundpending" | "requested" | "processing" | "accepted" => Movement::Sending,
+        "failed" | "failure" | "cancel" | "cancelled" | "canceled" | "deny" | "denied" | "rejected" | "expire" | "expired" => {
+            Movement::Failed
+        }
+        // The reversal of a payment has that word as its type and as its status.
+        _ if is_undoing(status) && !is_undoing(kind) => Movement::CameBack,
+        "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed"
+            if undoes_return || sign == Sign::Credit =>
+        {
+            Movement::CameBack
+        }
+        "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed" => Movement::Sent,
+        _ if undoes_return && is_return(status) => Movement::CameBack,
+        _ if is_return(status) => Movement::Sent,
+        _ => return Err(unknown_status(table)),
+    })
+}
+
+fn of_balance_line(table: &Table, class: &Kind) -> Result<Option<Movement>, String> {
+    let is_reversal = match table.word(LINE_TYPE)?.as_str() {
+        "transaction" => false,
+        "transactionreversal" => true,
+        line if *class == Kind::Unknown || has_any(line, &["fee", "vat", "tax"]) => return Ok(None),
+        _ => return Err(table.bad(LINE_TYPE, "must be TRANSACTION, FEE or VAT, or a reversal of one")),
+    };
+    let is_credit = match table.word(DIRECTION)?.as_str() {
+        "credit" | "kredit" | "cr" => true,
+        "debit" | "db" | "dr" => false,
+        _ => return Err(table.bad(DIRECTION, "must be DEBIT or CREDIT")),
+    };
+    Ok(match (class, is_reversal, is_credit) {
+        (Kind::Return | Kind::Payout, _, true) => Some(Movement::CameBack),
+        (Kind::Return | Kind::Payout, _, false) => Some(Movement::Sent),
+        (Kind::Payment, false, true) => Some(Movement::Paid),
+        (Kind::Payment | Kind::Unknown, true, false) => Some(Movement::Reversed),
+        (Kind::Unknown, false, true) => Some(Movement::Unknown),
+        _ => None,
+    })
+}
+
+/// Returns how the buyer paid, if the row says so for certain.
+pub(super) fn method(source: Source, table: &Table) -> Option<PaymentMethod> {
+    method_in(source, table, &[TYPE, METHOD, CHANNEL])
+}
+
+fn method_in(source: Source, table: &Table, columns: &[Column]) -> Option<PaymentMethod> {
+    let of_word = |word| if source == Source::Midtrans { midtrans_method(word) } else { xendit_method(&[word]) };
+    columns.iter().find_map(|column| of_word(table.raw(*column)).filter(|method| *method != PaymentMethod::Other))
+}

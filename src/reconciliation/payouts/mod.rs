@@ -1,0 +1,273 @@
+//! Payout file of a bank or a gateway.
+//!
+//! A reference identifies one transfer. So a row that failed or came back undoes the success that
+//! has its reference, in the same file or in the ledger. [`Payout::step`] says what a row asks of
+//! the ledger.
+
+mod status;
+mod step;
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::ops::Range;
+use std::path::Path;
+
+pub(crate) use self::status::Status;
+use self::status::{Doubts, STATUS};
+pub(crate) use self::step::Step;
+use super::statement::TIME;
+use crate::domain::payment::key::link_of_key;
+use crate::domain::{Gateway, PaymentId};
+use crate::input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
+use crate::input::typed::time::Zone;
+use crate::input::typed::{self, Sign, dates};
+use crate::limits::PAYOUTS_MAX;
+
+const PAYMENT: Column = Column::new("payment", &["payment", "paymentid", "pembayaran", "idpembayaran"]);
+const GATEWAY: Column = Column::new("gateway", &["gateway"]);
+const AMOUNT: Column =
+    Column::new("amount", &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"]);
+const REFERENCE: Column = Column::new(
+    "reference",
+    &[
+        "reference",
+        "referenceno",
+        "referencenumber",
+        "referensi",
+        "noreferensi",
+        "nomorreferensi",
+        "noref",
+        "referenceid",
+        "externalid",
+    ],
+);
+/// Xendit's id of a payout, whose reference is then the key of its link.
+const PAYOUT_ID: Column = Column::new("payout-id", &["payoutid", "productid", "id"]);
+const CURRENCY: Column = Column::new("currency", &["currency", "matauang"]);
+const LAYOUT: Layout =
+    Layout { required: &[&[PAYMENT, PAYOUT_ID], &[AMOUNT], &[REFERENCE]], optional: &[STATUS, GATEWAY, CURRENCY, TIME] };
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Payout {
+    pub(crate) location: Location,
+    pub(crate) gateway: String,
+    /// Any id of the payment.
+    pub(crate) payment_id: String,
+    /// A row that was not paid need not have one.
+    pub(crate) amount_idr: Option<i64>,
+    /// In the ledger's form. A row that was not paid need not have one.
+    pub(crate) reference: String,
+    pub(crate) status: Status,
+    /// The number of the payout link that the row names.
+    link: Option<u32>,
+    time: Option<Range<i64>>,
+    /// The row with the opposite result of the same transfer.
+    pub(crate) counterpart: Option<Location>,
+    /// Another transfer for its payment succeeded.
+    is_replaced: bool,
+    /// Rows are recorded in ascending rounds: failures, and then each payment's transfers in turn.
+    pub(crate) round: u32,
+}
+
+impl Payout {
+    /// Whether it succeeded, and no row says that it came back.
+    const fn has_arrived(&self) -> bool {
+        matches!(self.status, Status::Paid) && self.counterpart.is_none()
+    }
+
+    /// Compares their times, or else their places in the file.
+    fn is_before(&self, other: &Self) -> bool {
+        match self.time.as_ref().zip(other.time.as_ref()) {
+            Some((own, its)) if own.end <= its.start || its.end <= own.start => own.start < its.start,
+            _ => self.location < other.location,
+        }
+    }
+}
+
+/// Reads a whole file, so that nothing is settled from one that has a doubtful row. Two equal
+/// transfers for one payment are doubtful unless the file `is_history`, which lists all there were.
+pub(crate) fn read(file: &Path, mappings: &[Mapping], is_history: bool, notify: Notify) -> Result<Vec<Payout>, String> {
+    let mut table = Table::open(file, LAYOUT, mappings, notify)?;
+    let (mut reader, mut payouts) = (Reader::default(), Vec::new());
+    while table.next()? {
+        table.adopt(STATUS, status::is_status_heading)?;
+        match reader.row(&table)? {
+            Ok(_) if payouts.len() == PAYOUTS_MAX => return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it")),
+            Ok(payout) => payouts.push(payout),
+            Err(why) => table.skip(why),
+        }
+    }
+    if payouts.is_empty() {
+        let lacks_payment = "it has no column for payment, and no row of a payout link: name it with --column payment=HEADING";
+        return Err(if table.has(PAYMENT) { "it has no payout below its header" } else { lacks_payment }.to_owned());
+    }
+    if reader.assumes_paid {
+        notify("the file has no status column, so every row counts as paid out");
+    }
+    relate(&mut payouts);
+    for rows in by_payment(&payouts) {
+        let mut pairs = rows.iter().flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| (*a, *b)));
+        if let Some((a, b)) = pairs.find(|(a, b)| are_unclear(&payouts[*a], &payouts[*b], is_history)) {
+            let (first, second) = (payouts[a].location, payouts[b].location);
+            return Err(format!(
+                "{first} and {second} refund the same payment: find out whether it was paid twice, or came back"
+            ));
+        }
+    }
+    Ok(payouts)
+}
+
+fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
+    let mut groups = HashMap::<_, Vec<usize>>::new();
+    for (index, payout) in payouts.iter().enumerate() {
+        groups.entry((&payout.gateway, &payout.payment_id)).or_default().push(index);
+    }
+    let mut groups: Vec<_> = groups.into_values().filter(|rows| rows.len() > 1).collect();
+    groups.sort_unstable();
+    groups
+}
+
+/// Nets each success against the failure of the same transfer. The rows may be of several files.
+pub(crate) fn relate(payouts: &mut [Payout]) {
+    for rows in by_payment(payouts) {
+        let mut results = HashMap::new();
+        let has_result = |it: &Payout| it.status != Status::Pending && !it.reference.is_empty();
+        for it in rows.iter().map(|at| &payouts[*at]).filter(|it| has_result(it)) {
+            results.insert((it.reference.clone(), it.status.is_failure()), it.location);
+        }
+        let mut arrived = 0;
+        for at in &rows {
+            let it = &mut payouts[*at];
+            it.counterpart = results.get(&(it.reference.clone(), !it.status.is_failure())).copied().filter(|_| has_result(it));
+            arrived += u32::from(it.has_arrived());
+            it.round = if it.has_arrived() { arrived } else { 0 };
+        }
+        rows.iter().for_each(|at| payouts[*at].is_replaced = arrived > 0 && !payouts[*at].has_arrived());
+    }
+}
+
+/// Whether two rows of one payment leave open if the buyer has the money exactly once.
+fn are_unclear(a: &Payout, b: &Payout, is_history: bool) -> bool {
+    let (paid, other) = if a.status == Status::Paid { (a, b) } else { (b, a) };
+    let is_same = paid.reference == other.reference;
+    match (paid.status, other.status) {
+        (Status::Paid, Status::Paid) => {
+            is_same || !is_history && paid.has_arrived() && other.has_arrived() && paid.amount_idr == other.amount_idr
+        }
+        // The bank may have sent it again under its old reference.
+        (Status::Paid, Status::Failed | Status::Returned) if is_same => other.is_before(paid),
+        // A bank may give the return a reference of its own, or none.
+        (Status::Paid, status) if status == Status::Returned || status == Status::Failed && other.reference.is_empty() => {
+            paid.has_arrived() && other.counterpart.is_none() && paid.is_before(other)
+        }
+        _ => false,
+    }
+}
+
+#[derive(Default)]
+struct Reader {
+    doubts: Doubts,
+    /// The first paid row, and whether its amount is negative.
+    first_sign: Option<(Location, bool)>,
+    assumes_paid: bool,
+}
+
+impl Reader {
+    /// Returns the current row's payout, or why it has none.
+    fn row(&mut self, table: &Table) -> Result<Result<Payout, &'static str>, String> {
+        let link = [REFERENCE, PAYMENT].into_iter().find_map(|column| Some((link_of_key(table.raw(column))?, column)));
+        if let Some(why) = why_no_payout(table).filter(|_| link.is_none()) {
+            return Ok(Err(why));
+        }
+        table.check_width()?;
+        let (gateway, payment_id) = match &link {
+            Some(((name, _), _)) => (name.gateway.to_string(), name.payment_id.to_string()),
+            None => {
+                let unnamed = || table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`");
+                payment_name(table.id(PAYMENT)?, table.text(GATEWAY)?).ok_or_else(unnamed)?
+            }
+        };
+        let status = status::read(table)?;
+        let column = if link.as_ref().is_some_and(|(_, column)| column.name == REFERENCE.name) { PAYOUT_ID } else { REFERENCE };
+        let reference = reference(table, column, status)?;
+        let amount_idr =
+            if status == Status::Paid { Some(self.paid_idr(table)?) } else { table.rupiah(AMOUNT).ok().map(|it| it.1) };
+        let time = dates::span(table.raw(TIME), Zone::Named(chrono_tz::UTC), None).ok();
+        let (location, link, round) = (table.location(), link.map(|((_, link), _)| link), u32::from(status == Status::Paid));
+        let (counterpart, is_replaced) = (None, false);
+        Ok(Ok(Payout {
+            location,
+            gateway,
+            payment_id,
+            amount_idr,
+            reference,
+            status,
+            link,
+            time,
+            counterpart,
+            is_replaced,
+            round,
+        }))
+    }
+
+    /// Returns the amount of a row that counts as paid, unless anything in the row denies that.
+    fn paid_idr(&mut self, table: &Table) -> Result<i64, String> {
+        let (sign, idr) = table.rupiah(AMOUNT)?;
+        if !["", "idr", "rp"].contains(&table.word(CURRENCY)?.as_str()) {
+            return Err(table.bad(CURRENCY, "must be IDR"));
+        }
+        // A bank shows all payouts with a minus, and a clerk only those that came back.
+        let is_negative = sign == Sign::Negative;
+        let (first, was_negative) = *self.first_sign.get_or_insert((table.location(), is_negative));
+        let next = "give a transfer that came back the status returned";
+        if was_negative != is_negative {
+            return Err(table.bad(AMOUNT, format!("has another sign than {first}: {next}")));
+        }
+        if sign == Sign::Credit || is_negative && !table.has(STATUS) {
+            return Err(table.bad(AMOUNT, format!("has a sign that may mean a return: {next}, and any other success")));
+        }
+        self.doubts.check(table, &[PAYMENT, GATEWAY, AMOUNT, REFERENCE, STATUS])?;
+        self.assumes_paid |= !table.has(STATUS);
+        Ok(idr)
+    }
+}
+
+fn payment_name(payment: &str, gateway: &str) -> Option<(String, String)> {
+    let (gateway, payment_id) = payment.split_once('/').unwrap_or((gateway, payment));
+    let (gateway, payment_id) = (gateway.trim().to_ascii_lowercase(), payment_id.trim().to_owned());
+    (Gateway::new(&gateway).is_ok() && PaymentId::new(&payment_id).is_ok()).then_some((gateway, payment_id))
+}
+
+/// Tells totals, signatures and remarks from a payout whose payment is mistyped.
+fn why_no_payout(table: &Table) -> Option<&'static str> {
+    if !table.has(PAYMENT) {
+        return Some("it is not a payout link of a refund, and there is no column for payment");
+    }
+    let payment = table.raw(PAYMENT);
+    let is_named = payment_name(payment, table.raw(GATEWAY)).is_some();
+    let (has_status, has_amount) = (Status::named(table.raw(STATUS)).is_some(), table.rupiah(AMOUNT).is_ok());
+    let has_label = || payment.is_empty() && !has_status && table.other_cells(&[]).any(|cell| table::is_total(&cell.text));
+    if !is_named && (table::is_total(payment) || has_label()) {
+        return Some("it is a total");
+    }
+    let has_id = is_named && payment.contains(|c: char| c.is_ascii_digit());
+    let has_transfer = has_amount && (is_named || payment.contains('/') || !table.raw(REFERENCE).is_empty());
+    (!has_id && !has_status && !has_transfer).then_some("it is not a payout")
+}
+
+fn reference(table: &Table, column: Column, status: Status) -> Result<String, String> {
+    let read = || typed::reference(table.id(column)?).map_err(|why| table.bad(column, why));
+    // Such as "-" or "n/a".
+    let is_blank =
+        ["", "na", "none", "null"].contains(&table.raw(column).replace(['-', '/', '.'], "").to_ascii_lowercase().as_str());
+    match status {
+        Status::Paid if !table.has(column) => {
+            Err(format!("{} is a payout link: name Xendit's id of it with --column payout-id=HEADING", table.location()))
+        }
+        Status::Paid if is_blank => Err(table.bad(column, "is empty, but the row counts as paid")),
+        _ if is_blank => Ok(String::new()),
+        Status::Pending => Ok(read().unwrap_or_default()),
+        _ => read(),
+    }
+}

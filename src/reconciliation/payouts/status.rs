@@ -1,0 +1,158 @@
+//! Result of a transfer, in the words of banks, of Midtrans Payouts and of Xendit's payouts and
+//! payout links.
+
+use crate::domain::RefundReason;
+use crate::domain::payment::obstacle::Obstacle;
+use crate::input::table::{Cell, Column, Table, word};
+
+pub(super) const STATUS: Column = Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
+
+const PAID: [&str; 10] =
+    ["completed", "success", "successful", "succeeded", "paid", "settled", "berhasil", "sukses", "dibayar", "lunas"];
+const FAILED: [&str; 19] = [
+    "failed",
+    "failure",
+    "unsuccessful",
+    "rejected",
+    "compliancerejected",
+    "declined",
+    "denied",
+    "cancelled",
+    "canceled",
+    "voided",
+    "expired",
+    "error",
+    "gagal",
+    "tidakberhasil",
+    "ditolak",
+    "batal",
+    "dibatalkan",
+    "kedaluwarsa",
+    "kadaluarsa",
+];
+const RETURNED: [&str; 6] = ["reversed", "reversal", "returned", "bounced", "retur", "diretur"];
+/// Midtrans calls a payout processed once the bank has it, and Xendit a link claimed once the buyer
+/// has given an account. Neither has arrived.
+const PENDING: [&str; 22] = [
+    "queued",
+    "approved",
+    "processed",
+    "processing",
+    "inprocess",
+    "inprogress",
+    "accepted",
+    "requested",
+    "issued",
+    "claimed",
+    "locked",
+    "scheduled",
+    "submitted",
+    "needsapproval",
+    "unpaid",
+    "notpaid",
+    "proses",
+    "diproses",
+    "sedangdiproses",
+    "dalamproses",
+    "tertunda",
+    "terjadwal",
+];
+const PENDING_STARTS: [&str; 5] = ["pending", "waiting", "awaiting", "menunggu", "belum"];
+/// Words with which a remark denies a success.
+const DOUBTS: [&str; 4] = ["not", "tidak", "dikembalikan", "timeout"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Status {
+    Paid,
+    /// It is not paid yet, but may still be.
+    Pending,
+    /// It may have been reported as paid before.
+    Failed,
+    /// It was paid, and came back.
+    Returned,
+}
+
+impl Status {
+    pub(crate) const fn is_failure(self) -> bool {
+        matches!(self, Self::Failed | Self::Returned)
+    }
+
+    pub(super) fn named(text: &str) -> Option<Self> {
+        let word = word(text.as_bytes());
+        let word = ["transfer", "transaksi", "sudah"].iter().find_map(|noun| word.strip_prefix(noun)).unwrap_or(&word);
+        let lists = [(Self::Paid, &PAID[..]), (Self::Failed, &FAILED), (Self::Returned, &RETURNED), (Self::Pending, &PENDING)];
+        let listed = lists.into_iter().find(|(_, words)| words.contains(&word)).map(|(status, _)| status);
+        listed.or_else(|| PENDING_STARTS.iter().any(|start| word.starts_with(start)).then_some(Self::Pending))
+    }
+}
+
+/// A gateway's settlement status says only whether its own balance has moved.
+pub(super) fn is_status_heading(heading: &str) -> bool {
+    heading.contains("status") && !heading.contains("settlement")
+}
+
+/// Returns the status of the current row. Without that column, the file lists what was paid.
+pub(super) fn read(table: &Table) -> Result<Status, String> {
+    match table.text(STATUS)? {
+        _ if !table.has(STATUS) => Ok(Status::Paid),
+        "" | "-" => Ok(Status::Pending),
+        text => {
+            // A cause may follow a failure, as in "Gagal - rekening ditutup".
+            let first = text.split(|c: char| !c.is_ascii_alphabetic()).next().and_then(Status::named);
+            let status = Status::named(text).or(first.filter(|status| status.is_failure()));
+            status.ok_or_else(|| table.bad(STATUS, "is unknown: write success, pending, failed or returned"))
+        }
+    }
+}
+
+/// Whether `refund list` wrote it. It is then about the refund, and not about this transfer.
+fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
+    match *heading {
+        "reason" => RefundReason::ALL.iter().any(|reason| reason.name() == text),
+        "obstacle" => Obstacle::named(text).is_some(),
+        "state" => text == "bounced",
+        _ => false,
+    }
+}
+
+/// Whether a cell beside the status, or in a file without one, says that the row was not paid.
+fn denies_success(cell: &Cell<'_>, has_status: bool) -> bool {
+    let whole = Status::named(&cell.text);
+    if has_status {
+        return whole.is_some_and(|it| it.is_failure() || it == Status::Pending && is_status_heading(cell.heading));
+    }
+    let denies = |part: &str| Status::named(part).is_some_and(|it| it != Status::Paid) || DOUBTS.contains(&part);
+    let is_cause =
+        ["fail", "error", "gagal"].iter().any(|part| cell.heading.contains(part)) && !["-", "0"].contains(&&*cell.text);
+    let text = cell.text.to_ascii_lowercase();
+    is_cause || whole.is_some_and(|it| it != Status::Paid) || text.split(|c: char| !c.is_ascii_alphabetic()).any(denies)
+}
+
+/// Searches the columns that are not read for signs that a paid row was not paid.
+#[derive(Default)]
+pub(super) struct Doubts {
+    /// The column in which the previous row of a file without a status said that it was paid.
+    previous: Option<Option<usize>>,
+}
+
+impl Doubts {
+    pub(super) fn check(&mut self, table: &Table, used: &[Column]) -> Result<(), String> {
+        if table.is_mapped(STATUS) {
+            return Ok(());
+        }
+        let (has_status, at) = (table.has(STATUS), table.location());
+        let cells = || table.other_cells(used).filter(|cell| !is_from_refund_list(cell));
+        let next = "name the column of the transfer's result with --column status=HEADING, or add one";
+        if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {
+            return Err(format!("{at} would count as paid, but column {} suggests otherwise: {next}", cell.index + 1));
+        }
+        let success =
+            cells().find(|cell| !has_status && Status::named(&cell.text) == Some(Status::Paid)).map(|cell| cell.index);
+        match self.previous.replace(success).filter(|previous| *previous != success).and_then(|previous| previous.or(success)) {
+            Some(index) => {
+                Err(format!("column {} says of only some rows that they were paid, as {at} shows: {next}", index + 1))
+            }
+            None => Ok(()),
+        }
+    }
+}

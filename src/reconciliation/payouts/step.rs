@@ -1,0 +1,117 @@
+//! Comparison of one row of a payout file with its payment in the ledger.
+
+use super::{Payout, Status};
+use crate::input::gateway::Source;
+use crate::proto::v1::Payment;
+use crate::reconciliation::recorded::{Kind, Recorded, Transfer};
+use crate::reconciliation::returns;
+use crate::reconciliation::statement::key_of;
+
+/// What a row asks of the ledger. A reference is spelled as the ledger has it.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Records a payout, or repeats one.
+    Pay(String),
+    /// The ledger has it as a reversal, or as the payout of a link.
+    Recorded,
+    /// The ledger knows that this success came back.
+    CameBack,
+    /// Undoes the settlement or the reversal that has this reference.
+    Undo(String),
+    AlreadyUndone,
+    /// Records a failure, so that a late report of its success settles nothing.
+    Remember(String),
+    Nothing,
+    /// A clerk has to find out which transfer the row means.
+    Doubt(String),
+}
+
+impl Payout {
+    /// Whether the row can be sent as it is, without reading its payment.
+    pub(crate) const fn is_plain(&self) -> bool {
+        self.has_arrived() && self.link.is_none()
+    }
+
+    /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
+    pub(crate) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
+        let recorded = Recorded::of(payment);
+        let attempt = payment.refund.as_ref().and_then(|refund| refund.attempt.as_ref());
+        let accepted = attempt.filter(|it| it.key == self.reference && !it.reference.is_empty()).map(|it| &it.reference);
+        let exact =
+            |reference: &String| recorded.transfers.iter().find(|it| it.reference == *reference && !reference.is_empty());
+        // Xendit's reports drop the prefix of an id. A bank's references are compared as they are.
+        let bare =
+            || recorded.transfer(&key_of(Source::Xendit, &self.reference)).filter(|_| is_at_gateway || self.link.is_some());
+        let known = exact(&self.reference).or_else(|| exact(accepted?)).or_else(bare);
+        match (self.status, known) {
+            (Status::Pending, _) => Step::Nothing,
+            (Status::Paid, _) if self.counterpart.is_some() => Step::Nothing,
+            (Status::Paid, Some(known)) => self.repeat(known),
+            (Status::Paid, None) => self.new_success(payment, &recorded, is_at_gateway),
+            (_, Some(known)) => match known.kind {
+                Kind::Refund | Kind::Chargeback | Kind::ByHand | Kind::Link => Step::Undo(known.reference.clone()),
+                Kind::Undone | Kind::Failed if known.amount_idr > 0 => Step::AlreadyUndone,
+                // The leader records how its own attempt ends, and a notification how a dispute does.
+                Kind::Undone | Kind::Failed | Kind::Dispute | Kind::OpenRefund | Kind::OpenLink => Step::Nothing,
+            },
+            (_, None) => self.new_failure(&recorded, is_at_gateway, attempt.is_some_and(|it| it.key == self.reference)),
+        }
+    }
+
+    fn is_alike(&self, transfer: &Transfer) -> bool {
+        self.amount_idr == Some(transfer.amount_idr)
+    }
+
+    fn repeat(&self, known: &Transfer) -> Step {
+        match known.kind {
+            Kind::Undone | Kind::Failed => Step::CameBack,
+            Kind::Refund | Kind::Link if self.is_alike(known) => Step::Recorded,
+            _ => Step::Pay(known.reference.clone()),
+        }
+    }
+
+    fn new_success(&self, payment: &Payment, recorded: &Recorded, is_at_gateway: bool) -> Step {
+        // A report may have the id of the link's transfer in place of the link's own.
+        match (self.link, &recorded.link) {
+            (Some(own), Some((latest, reference))) if own == *latest && !reference.is_empty() => {
+                let known = recorded.transfers.iter().find(|it| it.reference == *reference);
+                return known.map_or_else(|| Step::Pay(reference.clone()), |known| self.repeat(known));
+            }
+            (Some(own), Some((latest, _))) if own < *latest => {
+                return Step::Doubt(format!("link {own} was replaced by link {latest}: check at Xendit which of them paid"));
+            }
+            _ => {}
+        }
+        let has = |kind| is_at_gateway && recorded.transfers_of(kind).any(|it| self.is_alike(it));
+        let is_due = payment.refund.as_ref().is_some_and(|it| it.settled.is_none() && self.amount_idr == Some(it.amount_idr));
+        let next = "check it at the gateway, then remove the row or record it with `stampede payment reverse`";
+        match (has(Kind::Refund), has(Kind::Undone)) {
+            (true, _) if is_due => Step::Doubt(format!("it may be a refund that the ledger has, or a second one: {next}")),
+            (true, _) => Step::Recorded,
+            (false, true) => Step::Doubt(format!("it may be the refund that the gateway has reversed: {next}")),
+            (false, false) => Step::Pay(self.reference.clone()),
+        }
+    }
+
+    /// A failure with an unknown reference may still be that of the transfer which the ledger has.
+    fn new_failure(&self, recorded: &Recorded, is_at_gateway: bool, is_attempt: bool) -> Step {
+        let may_be_it = |it: &&Transfer| match (self.link, it.kind) {
+            (Some(own), Kind::Link) => {
+                recorded.link.as_ref().is_some_and(|(latest, its)| own == *latest && *its == it.reference)
+            }
+            (None, Kind::ByHand) => self.status == Status::Returned,
+            (None, Kind::Refund) => is_at_gateway && (self.is_alike(it) || self.amount_idr.is_none()),
+            _ => false,
+        };
+        let is_accounted_for = self.counterpart.is_some() && !is_at_gateway && self.link.is_none() || self.is_replaced;
+        match recorded.transfers.iter().rfind(may_be_it).filter(|_| !is_accounted_for) {
+            Some(paid) => Step::Doubt(format!(
+                "the ledger has the refund as paid by transfer {}, which this row does not name. If that one came back: {}",
+                paid.reference,
+                returns::undo(recorded, paid)
+            )),
+            None if self.reference.is_empty() || is_attempt => Step::Nothing,
+            None => Step::Remember(self.reference.clone()),
+        }
+    }
+}

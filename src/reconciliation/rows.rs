@@ -1,0 +1,68 @@
+//! The rows of one order, without repeats, and with each transfer netted against its return.
+
+use super::movement::{Movement, Way};
+use super::recorded::Recorded;
+use super::statement::Entry;
+
+pub(super) struct Rows<'a> {
+    pub(super) payments: Vec<&'a Entry>,
+    /// Money that went back or is in flight to the buyer, and transfers that failed.
+    pub(super) returns: Vec<&'a Entry>,
+}
+
+impl Entry {
+    pub(super) fn is_same_charge(&self, other: &Self) -> bool {
+        self.key.is_some() && self.key == other.key
+    }
+
+    pub(super) const fn is_link(&self) -> bool {
+        matches!(self.way, Way::Link(_))
+    }
+
+    /// Whether the buyer has, or is about to have, money of the payment back from its gateway.
+    pub(super) fn takes_money(&self) -> bool {
+        !self.movement.is_payment() && !self.movement.is_failure() && !self.is_link()
+    }
+
+    /// Whether both rows are about one payment or transfer, as in exports that overlap.
+    fn is_same_subject(&self, other: &Self) -> bool {
+        let is_alike =
+            self.is_same_charge(other) && (self.amount_idr, &self.transaction) == (other.amount_idr, &other.transaction);
+        // A payment can have several refunds of one amount.
+        is_alike && (!self.movement.is_transfer() || (&self.time, &self.transfer) == (&other.time, &other.transfer))
+    }
+}
+
+impl<'a> Rows<'a> {
+    pub(super) fn of(entries: &'a [Entry], ledger: &[Recorded]) -> Self {
+        let was_paid = |entry: &Entry| {
+            let is_in_ledger = |id| ledger.iter().flat_map(Recorded::ids).any(|it| it == id);
+            let has_row = |id| entries.iter().any(|it| it.movement.is_payment() && it.transaction.as_ref() == Some(id));
+            entry.transaction.as_ref().is_some_and(|id| has_row(id) || is_in_ledger(id))
+        };
+        let (mut payments, mut returns) = (Vec::<&Entry>::new(), Vec::<&Entry>::new());
+        for entry in entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry)) {
+            // A credit has a row beside its debit. Any other state replaces an earlier one.
+            let group = |it: &Entry| (it.movement.is_transfer(), it.movement == Movement::CameBack);
+            let rows = if entry.movement.is_payment() { &mut payments } else { &mut returns };
+            match rows.iter_mut().find(|seen| group(seen) == group(entry) && seen.is_same_subject(entry)) {
+                Some(seen) if seen.movement < entry.movement => *seen = entry,
+                Some(_) => {}
+                None => rows.push(entry),
+            }
+        }
+        for credit in returns.clone().into_iter().filter(|it| it.movement == Movement::CameBack) {
+            let is_debit = |it: &Entry| {
+                let is_same_way = it.way == credit.way || it.way == Way::PartialRefund && credit.way == Way::Refund;
+                it.movement == Movement::Sent && it.amount_idr == credit.amount_idr && is_same_way
+            };
+            let by_id = returns.iter().position(|it| is_debit(it) && it.transfer.is_some() && it.transfer == credit.transfer);
+            // A later transfer is one that was sent again.
+            let by_amount = || returns.iter().position(|it| is_debit(it) && it.time.start < credit.time.end);
+            if let Some(debit) = by_id.or_else(by_amount) {
+                returns.remove(debit);
+            }
+        }
+        Self { payments, returns }
+    }
+}

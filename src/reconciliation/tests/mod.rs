@@ -1,0 +1,4 @@
+//! Statements with invented rows: reading them, and comparing them with payments.
+
+mod comparing;
+mod reading;

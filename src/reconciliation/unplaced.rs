@@ -1,0 +1,65 @@
+//! Xendit's refunds, chargebacks and payout links, whose rows need not name an order. They wait here
+//! for a payment of the ledger that knows their id or key.
+
+use std::collections::HashMap;
+
+use super::movement::Way;
+use super::recorded::Recorded;
+use super::statement::{Entry, Line, key_of};
+use crate::domain::payment::key::{link_of_key, refund_key};
+use crate::domain::{Gateway, PaymentId, PaymentName};
+use crate::input::gateway::Source;
+use crate::limits::STATEMENT_TRANSFERS_MAX;
+
+#[derive(Default)]
+pub(super) struct Unplaced {
+    /// Each with the key under which it is compared if no payment takes it.
+    rows: Vec<Option<(String, Entry)>>,
+    /// Indexes of `rows`, by everything that may identify their payment.
+    by_clue: HashMap<String, Vec<usize>>,
+}
+
+/// Removes the number of the attempt from a key.
+fn stem(key: &str) -> Option<String> {
+    key.rsplit_once('-').map(|(stem, _)| format!("key {}", key_of(Source::Midtrans, stem)))
+}
+
+impl Unplaced {
+    pub(super) fn add(&mut self, Line { order, reference, entry }: Line) -> Result<(), String> {
+        if self.rows.len() == STATEMENT_TRANSFERS_MAX {
+            return Err(format!("it has more than {STATEMENT_TRANSFERS_MAX} refunds: split it"));
+        }
+        let clues = match link_of_key(&reference) {
+            Some((payment, _)) => vec![Some(payment.to_string())],
+            None => vec![stem(&reference), entry.transfer.clone(), entry.key.clone().filter(|_| entry.key != entry.transfer)],
+        };
+        clues.into_iter().flatten().for_each(|clue| self.by_clue.entry(clue).or_default().push(self.rows.len()));
+        let apart = || format!("transfer {}", entry.transfer.clone().unwrap_or_else(|| entry.location.to_string()));
+        self.rows.push(Some((order.map_or_else(apart, |order| order.to_string()), entry)));
+        Ok(())
+    }
+
+    /// Removes the rows of this payment, and names it as their owner.
+    pub(super) fn take(&mut self, payment: &Recorded) -> Vec<Entry> {
+        if self.by_clue.is_empty() {
+            return Vec::new();
+        }
+        let mut clues = vec![payment.name()];
+        if payment.gateway == Source::Xendit.name() {
+            let ids = payment.ids().chain(payment.transfers.iter().map(|transfer| &transfer.reference));
+            clues.extend(ids.map(|id| key_of(Source::Xendit, id)));
+            if let (Ok(gateway), Ok(payment_id)) = (Gateway::new(&payment.gateway), PaymentId::new(&payment.payment_id)) {
+                clues.extend(stem(refund_key(&PaymentName { gateway, payment_id }, 1).as_str()));
+            }
+        }
+        let mut indexes: Vec<_> = clues.iter().filter_map(|clue| self.by_clue.remove(clue)).flatten().collect();
+        indexes.sort_unstable();
+        let rows = indexes.into_iter().filter_map(|index| self.rows[index].take());
+        rows.map(|(_, entry)| Entry { owner: Some(payment.name()), ..entry }).collect()
+    }
+
+    /// Returns the rows that no payment took. A link among them has no order to be compared with.
+    pub(super) fn rest(self) -> impl Iterator<Item = (String, Entry)> {
+        self.rows.into_iter().flatten().filter(|(_, entry)| !matches!(entry.way, Way::Link(_)))
+    }
+}
