@@ -6,6 +6,7 @@
 use std::num::NonZero;
 use std::sync::Arc;
 
+use futures_util::FutureExt as _;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -15,6 +16,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 use super::protection::SocketFile;
 use super::{RunningNode, Secrets, observe};
 use crate::domain::Rupiah;
+use crate::domain::serial_keys::KeyRing;
 use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
 use crate::operations::config::{Config, LoadedConfig, Size};
 use crate::operations::disk_floor::DiskFloor;
@@ -77,14 +79,7 @@ impl Ports {
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
         let apis = super::refunds::apis(&secrets);
-        let edge = Handler::start_with_keys(running.node.clone(), secrets.serial_keys, running.on_storage_error());
-        let edge = edge.map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
-        })?;
-
-        // Load the series before the first code is requested. A read error either stops the node
-        // elsewhere or is retried.
-        let _ = edge.meet_all_series().await;
+        let edge = start_handler(running, secrets.serial_keys).await?;
         start_watchers(config, running, &edge, &metrics, &close_outer);
         let refunds = (edge.clone(), apis, notices.refunds.clone());
         let refunder = super::refunds::start(config, running, refunds, clients, wait_for(close_outer.subscribe()));
@@ -109,11 +104,7 @@ impl Ports {
                 metrics: notices,
             };
             let served = webhooks::serve(listener, server, close_outer.subscribe());
-            let served = async {
-                served.await;
-                ("webhook", Ok(()))
-            };
-            outer.spawn_on(served, clients);
+            outer.spawn_on(served.map(|()| ("webhook", Ok(()))), clients);
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
@@ -156,6 +147,16 @@ impl Ports {
         self.close_peers.send_replace(true);
         drain(&mut self.peers, deadline).await && outer
     }
+}
+
+async fn start_handler(running: &RunningNode, keys: KeyRing) -> Result<Handler<ClusterNode>, Failure> {
+    let handler = Handler::start_with_keys(running.node.clone(), keys, running.on_storage_error()).map_err(|error| {
+        Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
+    })?;
+    // Load the series before the first code is requested. A read error either stops the node
+    // elsewhere or is retried.
+    let _ = handler.meet_all_series().await;
+    Ok(handler)
 }
 
 fn midtrans_settings(config: &Config, running: &RunningNode, status: Option<StatusClient>) -> MidtransSettings {

@@ -182,8 +182,8 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(self.handler.read(Consistency::Stale, CALL_DEADLINE_DEFAULT, look_up).await?.1)
     }
 
-    /// Returns a step that has to come before any new attempt, because an earlier link has not ended
-    /// as the ledger says.
+    /// Returns a step that has to come before any new attempt, because an earlier link has not
+    /// ended as the ledger says.
     async fn check_earlier_links(&self, records: &Records) -> Result<Option<RefundStep>, Failure> {
         for id in records.earlier_links() {
             let link =
