@@ -692,7 +692,8 @@ groups:
           description: '{{ $value | humanizePercentage }} of the payments in 5 minutes became refunds due.'
           runbook_url: runbooks/StampedePaymentsNotIssuing.md
       - alert: StampedeMoneyLost
-        expr: max by (cluster, job) (stampede_lost_idr) - max by (cluster, job) (stampede_lost_idr offset 1h) > 0
+        # A dispute that is won lowers the loss, which must not hide a new one.
+        expr: cluster:stampede_lost_idr:max - min_over_time(cluster:stampede_lost_idr:max[1h]) > 0
         labels:
           severity: warning
         annotations:
@@ -700,7 +701,12 @@ groups:
           description: 'Rp{{ $value }} were lost in the last hour: stamps are valid although their money is gone, or money was returned twice.'
           runbook_url: runbooks/StampedeMoneyLost.md
       - alert: StampedeRefundsOverdue
-        expr: cluster:stampede_oldest_refund_due_age_seconds:max > 86400
+        # A buyer gets longer to give a destination. Refunds that are held, or that a gateway has
+        # accepted, are left out. The last line is for nodes that are too old to name the payer.
+        expr: |
+          cluster:stampede_oldest_refund_waiting_age_seconds:max{payer=~"clerk|automatic"} > 86400
+          or cluster:stampede_oldest_refund_waiting_age_seconds:max{payer="portal"} > 3 * 86400
+          or (cluster:stampede_oldest_refund_due_age_seconds:max > 86400 unless max by (cluster, job) (stampede_oldest_refund_waiting_age_seconds))
         for: 15m
         labels:
           severity: warning
@@ -708,6 +714,56 @@ groups:
           summary: 'Cluster {{ $labels.cluster }} has refunds due for more than a day'
           description: 'The oldest refund has been due for {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeRefundsOverdue.md
+      - alert: StampedeRefundWindowClosing
+        expr: cluster:stampede_refund_window:days_left < 2
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A refund window for {{ $labels.method }} is about to close in {{ $labels.cluster }}'
+          description: 'In {{ $value | printf "%.1f" }} days the gateway no longer refunds a {{ $labels.method }} payment whose refund is due.'
+          runbook_url: runbooks/StampedeRefundWindowClosing.md
+      - alert: StampedeRefundsBlocked
+        # A refund has no obstacle while it is being tried again.
+        expr: max_over_time(cluster:stampede_refunds_blocked:max{obstacle=~"low_balance|daily_cap_reached|books_differ|not_confirmed"}[5m]) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Automatic refunds in {{ $labels.cluster }} are blocked by {{ $labels.obstacle }}'
+          description: '{{ $value }} refunds have the obstacle {{ $labels.obstacle }}.'
+          runbook_url: runbooks/StampedeRefundsBlocked.md
+      - alert: StampedeRefundAttemptStuck
+        expr: |
+          cluster:stampede_oldest_refund_attempt_age_seconds:max{stage="sent"} > 3600
+          or cluster:stampede_oldest_refund_attempt_age_seconds:max{stage="accepted"} > 7 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A refund in {{ $labels.cluster }} is stuck in flight'
+          description: 'The oldest attempt at the stage {{ $labels.stage }} has been open for {{ $value | humanizeDuration }}.'
+          runbook_url: runbooks/StampedeRefundAttemptStuck.md
+      - alert: StampedeRefundGatewayFailing
+        expr: |
+          (sum by (cluster, job, gateway) (increase(stampede_refund_gateway_requests_total{result="failed"}[30m])) >= 3)
+          / sum by (cluster, job, gateway) (increase(stampede_refund_gateway_requests_total[30m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Refund requests from {{ $labels.cluster }} to {{ $labels.gateway }} are failing'
+          description: '{{ $value | humanizePercentage }} of the requests in 30 minutes got no usable response.'
+          runbook_url: runbooks/StampedeRefundGatewayFailing.md
+      - alert: StampedeRefundGatewayNotConfigured
+        expr: stampede_refund_gateway_unconfigured > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} cannot pay refunds at {{ $labels.gateway }}'
+          description: 'stampede_refund_gateway_unconfigured is {{ $value }}: the refund policy needs {{ $labels.gateway }}, but this node lacks its URL or key.'
+          runbook_url: runbooks/StampedeRefundGatewayNotConfigured.md
       - alert: StampedeTrafficHeld
         expr: max by (cluster, job) (stampede_traffic_held) > 0 unless max by (cluster, job) (stampede_rehearsal) > 0
         for: 1h

@@ -68,6 +68,24 @@ groups:
         expr: max by (cluster, job, reason) (stampede_refunds_due_amount_idr)
       - record: cluster:stampede_oldest_refund_due_age_seconds:max
         expr: max by (cluster, job) (stampede_oldest_refund_due_age_seconds)
+      - record: cluster:stampede_lost_idr:max
+        expr: max by (cluster, job) (stampede_lost_idr)
+      - record: cluster:stampede_refund_due_to_paid_seconds_bucket:max
+        expr: max by (cluster, job, le) (stampede_refund_due_to_paid_seconds_bucket)
+      # The survey of the refunds due. A node without a leader is left out, because its refunds
+      # would go on ageing after the others have paid them.
+      - record: cluster:stampede_refunds_unpaid:max
+        expr: max by (cluster, job, state, payer) (stampede_refunds_unpaid and on (cluster, job, instance) stampede_raft_has_leader == 1)
+      - record: cluster:stampede_refunds_unpaid_amount_idr:max
+        expr: max by (cluster, job, state, payer) (stampede_refunds_unpaid_amount_idr and on (cluster, job, instance) stampede_raft_has_leader == 1)
+      - record: cluster:stampede_refunds_blocked:max
+        expr: max by (cluster, job, obstacle) (stampede_refunds_blocked and on (cluster, job, instance) stampede_raft_has_leader == 1)
+      - record: cluster:stampede_oldest_refund_waiting_age_seconds:max
+        expr: max by (cluster, job, payer) (stampede_oldest_refund_waiting_age_seconds and on (cluster, job, instance) stampede_raft_has_leader == 1)
+      - record: cluster:stampede_oldest_refund_attempt_age_seconds:max
+        expr: max by (cluster, job, stage) (stampede_oldest_refund_attempt_age_seconds and on (cluster, job, instance) stampede_raft_has_leader == 1)
+      - record: cluster:stampede_refund_window:days_left
+        expr: max by (cluster, job, method) (stampede_refund_window_left_seconds >= 0 and on (cluster, job, instance) stampede_raft_has_leader == 1) / 86400
       - record: cluster:stampede_stock_free_serials:max
         expr: max by (cluster, job, series) (stampede_stock_free_serials)
       - record: cluster:stampede_stock_reserved_serials:max

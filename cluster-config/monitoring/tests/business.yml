@@ -66,6 +66,20 @@ tests:
               runbook_url: 'runbooks/StampedeMoneyLost.md'
               summary: 'Cluster c has lost money to a reversal or a correction'
       - {eval_time: 140m, alertname: StampedeMoneyLost, exp_alerts: []}
+  - name: 'A dispute that is won neither fires nor hides a smaller loss'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_lost_idr{cluster="c",job="stampede",instance="1"}', values: '50000x70 0x10 10000x30'}
+    alert_rule_test:
+      - {eval_time: 75m, alertname: StampedeMoneyLost, exp_alerts: []}
+      - eval_time: 85m
+        alertname: StampedeMoneyLost
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Rp10000 were lost in the last hour: stamps are valid although their money is gone, or money was returned twice.'
+              runbook_url: 'runbooks/StampedeMoneyLost.md'
+              summary: 'Cluster c has lost money to a reversal or a correction'
   - name: 'A refund due for 25 hours fires; one due for 23 hours does not'
     interval: 1m
     input_series:

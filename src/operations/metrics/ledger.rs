@@ -92,8 +92,12 @@ fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "Age of the oldest refund due, in ledger time; 0 if none is due",
         super::page::as_f64(oldest) / 1e3,
     )?;
-    page.counter("stampede_refunds_settled", "Refunds that were paid out", totals.refunds_settled)?;
-    page.gauge("stampede_refunded_idr", "Money refunded", totals.refunded.as_idr())?;
+    page.counter(
+        "stampede_refunds_settled",
+        "Refunds that were paid out, including those that fell due again",
+        totals.refunds_settled,
+    )?;
+    page.gauge("stampede_refunded_idr", "Money refunded, less what has come back", totals.refunded.as_idr())?;
     page.gauge("stampede_held_idr", "Money retained from voided orders", totals.held.as_idr())?;
     page.gauge(
         "stampede_received_idr",
@@ -111,7 +115,11 @@ fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "Value of valid stamps whose money is gone, and money returned twice",
         totals.lost.as_idr(),
     )?;
-    page.counter("stampede_reversals", "Refunds and chargebacks at a gateway that were recorded", totals.reversals)?;
+    page.counter(
+        "stampede_reversals",
+        "Refunds and chargebacks at a gateway that were recorded, including those undone since",
+        totals.reversals,
+    )?;
     page.counter("stampede_corrections", "Wrong payments and settlements that were corrected", totals.corrections)?;
     page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
 }

@@ -14,6 +14,7 @@ mod ledger;
 mod page;
 mod peers;
 mod process;
+mod refunds;
 mod repairs;
 mod runtimes;
 mod security;
@@ -35,7 +36,8 @@ use super::backup::schedule::BackupStats;
 use super::health::{Check, Lifecycle, readiness_with};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
-use super::storage_stats::StorageStatsCache;
+use super::storage_stats::{RefundSurvey, StorageStatsCache};
+use crate::clock;
 use crate::consensus::NodeStatus;
 use crate::consensus::repair::report::RepairReport;
 use crate::counters::Histogram;
@@ -122,13 +124,15 @@ impl<O: Observed> Metrics<O> {
     /// The ledger could not be read, which is also reported to the node, or a value cannot be written as text.
     pub fn render(self: &Arc<Self>) -> Result<String, String> {
         let begun = Instant::now();
-        let stats = self.observed.ledger().map_err(|error| {
+        let mut stats = self.observed.ledger().map_err(|error| {
             (self.on_storage_error)(&error);
             error.to_string()
         })?;
-        let (status, repairs) = (self.observed.status(), self.observed.repairs());
+        let survey = self.figures.refunds.load_full();
+        stats.oldest_refund_due_at = stats.oldest_refund_due_at.map(|first| survey.oldest_due_at.unwrap_or(first).min(first));
+        let (status, repairs, names) = (self.observed.status(), self.observed.repairs(), (self.names)());
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, repairs, stats, names: (self.names)() }));
+        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, repairs, stats, survey, names }));
         let mut page = String::new();
         text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
         self.scrape_us.record_us(begun.elapsed());
@@ -147,6 +151,7 @@ struct Scrape<O> {
     status: NodeStatus,
     repairs: RepairReport,
     stats: LedgerStats,
+    survey: Arc<RefundSurvey>,
     names: NodeLabels,
 }
 
@@ -161,6 +166,8 @@ impl<O: Observed> Collector for Scrape<O> {
         let mut page = Page::new(encoder);
         self.encode_identity(&mut page)?;
         ledger::encode(&mut page, &self.stats)?;
+        refunds::encode(&mut page, &self.stats.totals, &self.survey, LedgerTime(clock::unix_ms()))?;
+        refunds::encode_node(&mut page, &self.metrics.notices.refunds, &self.survey)?;
         let observed = &self.metrics.observed;
         consensus::encode_state(&mut page, &self.status, observed.unheard_voters(), &self.metrics.seen)?;
         consensus::encode_members(&mut page, &self.status, &self.metrics.seen)?;

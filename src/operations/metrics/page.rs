@@ -63,8 +63,20 @@ impl<'e> Page<'e> {
 
     /// `per_unit` recorded units are one base unit: a million microseconds are a second.
     pub(super) fn histogram(&mut self, name: &str, help: &str, of: &Histogram, per_unit: f64) -> fmt::Result {
+        self.histogram_of(name, help, of.buckets(), of.sum(), per_unit)
+    }
+
+    /// Like [`Self::histogram`], for buckets in the form of [`Histogram::buckets`].
+    pub(super) fn histogram_of(
+        &mut self,
+        name: &str,
+        help: &str,
+        buckets: impl Iterator<Item = (u64, u64)>,
+        sum: u64,
+        per_unit: f64,
+    ) -> fmt::Result {
         let encoder = self.encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
-        encode_buckets(encoder, as_f64(of.sum()) / per_unit, &scaled(of.buckets(), per_unit))
+        encode_buckets(encoder, as_f64(sum) / per_unit, &scaled(buckets, per_unit))
     }
 
     /// In seconds.

@@ -3,8 +3,13 @@
 use std::sync::Arc;
 
 use super::*;
+use crate::domain::Rupiah;
+use crate::domain::payment::method::PaymentMethod;
+use crate::domain::payment::obstacle::Obstacle;
+use crate::domain::payment::status::{Payer, RefundState};
 use crate::operations::health::tests::{healthy, in_repair};
 use crate::proto::storage::{Fork, Repair, RepairCause};
+use crate::storage::DueTotal;
 
 struct Fresh {
     counters: crate::consensus::Metrics,
@@ -97,7 +102,7 @@ fn closed_label_sets_start_at_zero() {
     let refunds_due = reasons.map(|reason| format!("{{outcome=\"refund_due_{reason}\"}} 0"));
     assert_eq!(series(&page, "stampede_payments_total"), [&["{outcome=\"applied\"} 0".to_owned()], &refunds_due[..]].concat());
     for due in ["stampede_refunds_due_orders", "stampede_refunds_due_amount_idr"] {
-        let reasons = [&reasons[..], &["void", "seller_fault"]].concat();
+        let reasons = [&reasons[..], &["void", "seller_fault", "reversal_undone"]].concat();
         let expected: Vec<_> = reasons.iter().map(|reason| format!("{{reason=\"{reason}\"}} 0")).collect();
         assert_eq!(series(&page, due), expected);
     }
@@ -164,9 +169,47 @@ fn repairs_and_forks_are_exported() {
     }
 }
 
+#[test]
+fn refund_metrics_show_the_totals_and_the_survey() {
+    let mut totals = Totals { ledger_time: LedgerTime(100_000), ..Totals::default() };
+    let payouts = &mut totals.payouts;
+    (payouts.policy.xendit, payouts.policy.is_dry_run, payouts.spent) = (true, true, Rupiah::from_idr(70));
+    (payouts.waits.counts[1], payouts.waits.counts[10], payouts.waits.sum_ms) = (2, 1, 1_500);
+    let due = DueTotal { refunds: 2, amount_idr: 30 };
+    let survey = RefundSurvey {
+        by_status: [((RefundState::Bounced, Payer::Leader), due)].into(),
+        by_obstacle: [(Obstacle::LowBalance, due)].into(),
+        waiting_since: [(Payer::Clerk, LedgerTime(40_000))].into(),
+        open_since: [(true, LedgerTime(99_000))].into(),
+        window_ends: [(PaymentMethod::Qris, LedgerTime(130_000))].into(),
+        ..RefundSurvey::default()
+    };
+    let page = ledger_page(LedgerStats { totals, ..LedgerStats::default() }, survey);
+    let is_set = |line: &&str| !line.starts_with('#') && ![" 0", " 0.0", " NaN"].iter().any(|end| line.ends_with(end));
+    let is_inner_bucket = |line: &&str| line.contains("_bucket") && !line.contains("\"60.0") && !line.contains("Inf");
+    let expected = [
+        "stampede_ledger_time_seconds 100.0",
+        "stampede_refund_due_to_paid_seconds_sum 1.5",
+        "stampede_refund_due_to_paid_seconds_count 3",
+        r#"stampede_refund_due_to_paid_seconds_bucket{le="60.0"} 2"#,
+        r#"stampede_refund_due_to_paid_seconds_bucket{le="+Inf"} 3"#,
+        r#"stampede_refund_policy{gateway="midtrans",mode="off"} 1"#,
+        r#"stampede_refund_policy{gateway="xendit",mode="dry_run"} 1"#,
+        "stampede_refund_spent_today_idr 70",
+        r#"stampede_refunds_unpaid{state="bounced",payer="automatic"} 2"#,
+        r#"stampede_refunds_unpaid_amount_idr{state="bounced",payer="automatic"} 30"#,
+        r#"stampede_refunds_blocked{obstacle="low_balance"} 2"#,
+        r#"stampede_refunds_blocked_amount_idr{obstacle="low_balance"} 30"#,
+        r#"stampede_oldest_refund_waiting_age_seconds{payer="clerk"} 60.0"#,
+        r#"stampede_oldest_refund_attempt_age_seconds{stage="accepted"} 1.0"#,
+        r#"stampede_refund_window_left_seconds{method="qris"} 30.0"#,
+    ];
+    assert_eq!(page.lines().filter(is_set).filter(|line| !is_inner_bucket(line)).collect::<Vec<_>>(), expected);
+}
+
 /// Gauges that a node has from its start on without having done anything: who it is, how it stands,
 /// and the machine's own.
-const NOT_ZERO: [&str; 16] = [
+const NOT_ZERO: [&str; 18] = [
     "stampede_build_info",
     "stampede_node_info",
     "stampede_healthcheck",
@@ -181,6 +224,8 @@ const NOT_ZERO: [&str; 16] = [
     "stampede_clock_offset_seconds",
     "stampede_admission_queue_commands_max",
     "stampede_feature_level_supported",
+    "stampede_refund_policy",
+    "stampede_refund_window_left_seconds",
     "stampede_runtime_threads",
     "process_",
 ];
@@ -236,6 +281,8 @@ The name, type, unit, kind and labels of each metric here are a contract.
 
 - Kind **R** describes the replicated ledger and is equal on all nodes at the same log index. Read
   it with `max`, never `sum`, and use `delta` of the maximum in place of `rate` (`rules.yml` says why).
+- A meaning that begins with \"Survey\" comes from each node's background
+  [survey of the refunds due](../../docs/operate/monitoring.md#refunds), so it lags behind the log.
 - Kind **N** describes one node. Add it up with `sum`.
 - Every series exists from the start, at 0. Those with a `series` label appear when the stamp series
   is opened. A histogram has `_bucket{le}`, `_sum` and `_count`.
@@ -251,7 +298,7 @@ fn metrics_md() -> String {
     let page =
         render(Ok(LedgerStats { series: vec![a_series()], ..LedgerStats::default() }), Arc::new(|error| panic!("{error}")));
     let page = page.unwrap();
-    let of_the_ledger = types(&ledger_page());
+    let of_the_ledger = types(&ledger_page(LedgerStats::default(), RefundSurvey::default()));
     let mut text = METRICS_MD_HEAD.to_owned();
     for (name, kind) in types(&page) {
         let shown = if kind == "counter" { format!("{name}_total") } else { name.clone() };
@@ -286,17 +333,19 @@ fn a_series() -> Series {
     }
 }
 
-/// What comes of the ledger, alone.
-fn ledger_page() -> String {
+/// What comes of the ledger, alone, at the ledger's own time.
+fn ledger_page(stats: LedgerStats, survey: RefundSurvey) -> String {
     #[derive(Debug)]
-    struct Ledger(LedgerStats);
+    struct Ledger(LedgerStats, RefundSurvey);
     impl Collector for Ledger {
         fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-            ledger::encode(&mut Page::new(encoder), &self.0)
+            let mut page = Page::new(encoder);
+            ledger::encode(&mut page, &self.0)?;
+            refunds::encode(&mut page, &self.0.totals, &self.1, LedgerTime(0))
         }
     }
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(Ledger(LedgerStats::default())));
+    registry.register_collector(Box::new(Ledger(stats, survey)));
     let mut page = String::new();
     text::encode(&mut page, &registry).unwrap();
     page

@@ -10,11 +10,13 @@ use crate::consensus::NodeStatus;
 use crate::consensus::repair::report::RepairReport;
 use crate::counters::Histogram;
 use crate::domain::LedgerView as _;
+use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::operations::config::{Config, MemberAddresses};
 use crate::operations::health::{Lifecycle, backups};
 use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::operations::peer_watch::SharedFindings;
 use crate::operations::status_watcher::StatusWatcher;
+use crate::operations::storage_stats::{RefundSurvey, StorageStatsCache};
 use crate::proto::admin::{AdminAddress, GetStatusResponse};
 use crate::storage::{LedgerStore as _, StorageError};
 use crate::transport::gateways::WebhookMetrics;
@@ -91,6 +93,33 @@ pub(super) fn node_metrics(
         features,
         on_storage_error: running.on_storage_error(),
     }
+}
+
+/// Keeps the survey of the refunds due current, until `closed` completes.
+pub(super) fn start_refund_survey(
+    running: &RunningNode,
+    stats: Arc<StorageStatsCache>,
+    closed: impl Future<Output = ()> + Send + 'static,
+) {
+    let (node, on_storage_error) = (running.node.clone(), running.on_storage_error());
+    let surveying = async move {
+        loop {
+            let last_index = node.ledger().view().index().unwrap_or(0);
+            match RefundSurvey::take(|| node.ledger().view(), last_index).await {
+                Some(Ok(survey)) => stats.refunds.store(Arc::new(survey)),
+                Some(Err(error)) => on_storage_error(&error),
+                // A panic was reported where it happened.
+                None => {}
+            }
+            tokio::time::sleep(REFUND_SURVEY_PAUSE).await;
+        }
+    };
+    tokio::spawn(async {
+        tokio::select! {
+            _ = surveying => {}
+            () = closed => {}
+        }
+    });
 }
 
 /// Returns a function that adds the peer watch's findings and the configured admin addresses to a

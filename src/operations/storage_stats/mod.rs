@@ -1,13 +1,17 @@
 //! Cache of storage statistics that are too expensive, or too likely to block, to read on every
-//! scrape: RocksDB's statistics, free disk space and the consistency of the ledger's totals.
+//! scrape: RocksDB's statistics, free disk space, the consistency of the ledger's totals, and the
+//! survey of the refunds due.
 //!
 //! A blocking thread reads them periodically, and `/metrics` shows the last sample with its age. A
 //! hung disk therefore makes the sample stale instead of making the scrape slow.
+
+mod refunds;
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 
+pub(crate) use self::refunds::RefundSurvey;
 use crate::clock;
 use crate::counters::Counter;
 use crate::domain::invariants::Contradiction;
@@ -31,6 +35,7 @@ pub struct StorageSample {
 pub struct StorageStatsCache {
     last: ArcSwap<StorageSample>,
     violations: [Counter; Contradiction::ALL.len()],
+    pub(super) refunds: ArcSwap<RefundSurvey>,
 }
 
 impl StorageStatsCache {
