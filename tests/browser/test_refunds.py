@@ -51,7 +51,7 @@ def test_money_keeps_refunds_to_pay_by_hand_apart(cluster: Cluster, tabs: Tabs) 
     expect(refunds(page, BY_HAND)).to_contain_text(["Bounced Pay by hand", "Due Pay by hand"])
     others = refunds(page, OTHERS)
     expect(others).to_contain_text(["Due Will be paid automatically", "In flight Claimed by a clerk", "Due Held"])
-    expect(others).to_contain_text(["QRISRefund window: 6 days left", "batch monday-1", "disputes the payment"])
+    expect(others).to_contain_text(["QRISRefund window: 6 days left", "Batch monday-1", "disputes the payment"])
     expect(others.filter(has_text="Pay by hand")).to_have_count(0)
     policy = page.get_by_role("region", name="Refund policy")
     expect(policy).to_contain_text("On for Xendit")
@@ -82,6 +82,7 @@ def test_attempt_window_and_dry_run_are_shown(cluster: Cluster, tabs: Tabs) -> N
         automatic | {"state": "needs_destination", "payer": "portal", "refundable_until_ms": now_ms},
         automatic | {"state": "of_a_newer_node", "payer": "clerk"},
     ]
+    money["oldest_due"][0]["obstacle"] = "books_differ"
     money["refund_policy"] |= {"dry_run": True, "second_clerk_above_idr": 0}
     money["spent_today_idr"] = 1_250_000
     others = refunds(page, OTHERS)
@@ -91,6 +92,7 @@ def test_attempt_window_and_dry_run_are_shown(cluster: Cluster, tabs: Tabs) -> N
     expect(others.first).not_to_contain_text("Refund window")
     expect(others.nth(2)).to_contain_text("The refund window closed")
     expect(others.filter(has_text="Pay by hand")).to_have_count(0)
+    expect(refunds(page, BY_HAND).first).to_contain_text("Check before you pay")
     for text in ("Dry run for Xendit", "Rp1 250 000 of the cap", "Above Rp0"):
         expect(page.get_by_role("region", name="Refund policy")).to_contain_text(text)
     assert_no_markup(page)

@@ -78,7 +78,7 @@ function toPayByHand({ oldest_due, due_not_aged: rest, now_ms }) {
 /** @param {Money} money */
 function notToPayByHand({ oldest_others, now_ms }) {
   if (oldest_others.length === 0) return null;
-  const advice = 'Do not pay these. Oldest first. "stampede refund list --all" has them all.';
+  const advice = 'Pay none that you have not claimed. "stampede refund list --all" has them all.';
   return panel("Refunds in progress or held", advice, refundList(oldest_others, now_ms, true));
 }
 

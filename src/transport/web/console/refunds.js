@@ -10,6 +10,8 @@ import { badge, link, meter, note, panel, paymentLink, table } from "./widgets.j
 
 /** The alert StampedeRefundWindowClosing has the same margin. */
 const WINDOW_CLOSING_MS = 2 * 86_400_000;
+/** With these obstacles, the money may never have come, or may already have gone back. */
+const DOUBTFUL = ["order_unknown", "not_confirmed", "books_differ", "abandoned"];
 /** @type {Record<string, Tone | undefined>} */
 const STATE_TONES = {
   due: "warn",
@@ -23,9 +25,11 @@ const STATE_TONES = {
  * Only one case invites a payment by hand, so a state or payer of a newer node never does.
  * @param {RefundStatus} status
  */
-function nextStep({ state, payer }) {
+function nextStep({ state, payer, obstacle }) {
   if (state === "paid") return "";
-  if (payer === "clerk" && (state === "due" || state === "bounced")) return "Pay by hand";
+  if (payer === "clerk" && (state === "due" || state === "bounced")) {
+    return DOUBTFUL.includes(obstacle) ? "Check before you pay" : "Pay by hand";
+  }
   if (payer === "clerk" && state === "in_flight") return "Claimed by a clerk";
   if (payer === "automatic")
     return state === "in_flight" ? "Sent to the gateway" : "Will be paid automatically";
@@ -82,12 +86,16 @@ function item(refund, nowMs, showsOrder) {
     [
       el("p", {}, paymentLink(refund.payment)),
       showsOrder && note("Order ", link(refund.order_id)),
-      note(`${why(refund.reason)}. Due since ${dateTime(refund.due_at_ms)}.`),
+      note(why(refund.reason)),
+      note(`Fell due ${dateTime(refund.due_at_ms)}`),
     ],
     [
       ...whereabouts(refund),
       settled && note("Reference ", el("code", {}, settled.reference)),
-      claim && note(`${claim.clerk || "A clerk"}, batch ${claim.batch}, ${dateTime(claim.claimed_at_ms)}`),
+      claim &&
+        note(
+          `Batch ${claim.batch}${claim.clerk && ` of ${claim.clerk}`}, since ${dateTime(claim.claimed_at_ms)}`,
+        ),
       ...(attempt ? ofAttempt(attempt) : []),
     ],
   ];

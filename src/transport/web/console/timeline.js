@@ -86,7 +86,7 @@ function ofFailure({ payment, transfer }, isDispute) {
   if (isDispute) title = "Dispute won";
   else if (reversal) title = "Refund reversed at the gateway";
   return [
-    made_due_idr > 0 ? "bad" : "plain",
+    made_due_idr > 0 ? "warn" : "plain",
     title,
     paymentLink(payment),
     `, reference ${reference}. `,

@@ -131,6 +131,7 @@ export interface RefundPolicy {
 export interface RefundStatus {
   state: string;
   payer: string;
+  obstacle: string;
   explanation: string;
 }
 
