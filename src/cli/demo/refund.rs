@@ -8,9 +8,11 @@ use super::gateway::GATEWAY;
 use super::{POLL, SERIES, START_TIMEOUT};
 use crate::cli::connection::{Call, Servers};
 use crate::cli::output::{print_line, rupiah};
+use crate::domain::FeatureLevel;
 use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::member_service_client::MemberServiceClient;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{RefundPolicy, SetRefundPolicyRequest};
+use crate::proto::admin::{GetUpgradeStatusRequest, RefundPolicy, SetRefundPolicyRequest};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest};
 
@@ -19,6 +21,7 @@ const PAYMENT_ID: &str = "demo-paid-too-late";
 
 /// Turns automatic refunds on, and returns the payment that is to arrive too late.
 pub(super) async fn prepare(admins: &Servers, clients: &Servers) -> Result<RecordPaymentRequest, Failure> {
+    wait_for_feature_level(admins).await?;
     let call = Call::write("preparing a refund", "stampede settings get", "stampede demo");
     let policy = RefundPolicy { version: 1, midtrans: true, daily_cap_idr: DAILY_CAP_IDR, ..RefundPolicy::default() };
     admins.send(&call, RefundServiceClient::set_refund_policy, &SetRefundPolicyRequest { policy: Some(policy) }).await?;
@@ -33,6 +36,19 @@ pub(super) async fn prepare(admins: &Servers, clients: &Servers) -> Result<Recor
     clients.send(&call, Client::cancel_order, &CancelOrderRequest { order_id: order_id.clone() }).await?;
     let (gateway, payment_id, method) = (GATEWAY.to_owned(), PAYMENT_ID.to_owned(), "gopay".to_owned());
     Ok(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, method, ..Default::default() })
+}
+
+/// On a busy machine, `Init` responds before the new cluster has raised its level. After the
+/// timeout, the refusal of the next call names the cause.
+async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
+    let (call, deadline) = (Call::read("reading the feature level"), Instant::now() + START_TIMEOUT);
+    while Instant::now() < deadline
+        && admins.send(&call, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {}).await?.level
+            < FeatureLevel::TWO.0
+    {
+        sleep(POLL).await;
+    }
+    Ok(())
 }
 
 /// Records the payment, and reports when the ledger shows its refund as paid.
