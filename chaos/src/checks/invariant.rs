@@ -200,7 +200,7 @@ invariants! {
      refund settled. No refund is paid twice, a payment that arrives ahead of its lost order ends \
      in stamps, and the reported loss covers the real one.";
     RefundsPaidOnce, "V30", "by the provider's books, each refund is paid exactly once",
-        "With `[refunds]`, no buyer ever has the money of two transfers, and no transfer exceeds what \
+        "With `[refunds]`, no refund is ever paid by two transfers, and no transfer exceeds what \
          was received or is owed. Each request to a gateway had a committed attempt of its own, and \
          the daily cap holds. In the end each refund is paid, unless its order is unknown, and the \
          ledger shows as paid exactly what the books do. The books span a restore.";

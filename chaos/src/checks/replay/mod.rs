@@ -230,7 +230,23 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-fn add_to_shards(executed: Executed, links: &ShardKeys, shards: &mut Sorter<Piece>) {
+/// A node that learns of a payment from its refund records both at once, and may name the second by
+/// the transaction's id. The shards know a payment only by its own name.
+fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
+    for at in 1..commands.len() {
+        if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] = &mut commands[at - 1..=at]
+            && let Request::RecordPayment { payment, details: Some(details), .. } = first
+            && let Request::ReversePayment { payment: named, .. } = second
+            && named.gateway == payment.gateway
+            && details.other_ids.contains(&named.payment_id)
+        {
+            named.clone_from(payment);
+        }
+    }
+}
+
+fn add_to_shards(mut executed: Executed, links: &ShardKeys, shards: &mut Sorter<Piece>) {
+    name_reversals_as_their_payments(&mut executed.commands);
     links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
     for (order, expiry) in executed.expired {
         shards.put(links.of_order(order), &Piece::Expired(order, expiry));

@@ -81,7 +81,7 @@ fn check(seen: &Observed, counts: &BTreeMap<String, u64>, required: &BTreeMap<St
     for (payment, transfers) in &seen.books.transfers {
         finding.checked += transfers.len() as u64;
         let overpaid = || transfers.iter().find_map(|transfer| overpayment(seen, transfer));
-        if let Some(fault) = double_payment(transfers).or_else(overpaid) {
+        if let Some(fault) = double_payment(seen, transfers).or_else(overpaid) {
             finding.violated(&[], None, || format!("payment {} {fault}", payment.payment_id));
         }
     }
@@ -102,11 +102,15 @@ fn check(seen: &Observed, counts: &BTreeMap<String, u64>, required: &BTreeMap<St
     finding.conclude()
 }
 
-/// A second transfer is right only if the first had come back by then.
-fn double_payment(transfers: &[Transfer]) -> Option<String> {
+/// A second transfer is right only if the first had come back by then, or if it pays the rest of
+/// a refund that is larger than in the history that a restore lost.
+fn double_payment(seen: &Observed, transfers: &[Transfer]) -> Option<String> {
     transfers.iter().find_map(|second| {
-        let is_first = |first: &&Transfer| first.reference != second.reference && first.is_paid_at(second.paid_ns);
-        let first = transfers.iter().find(is_first)?;
+        let paid = || transfers.iter().filter(|transfer| transfer.is_paid_at(second.paid_ns));
+        let owed_idr = seen.ledger.get(&second.payment).map_or(0, |recorded| recorded.owed_idr);
+        let is_within_refund = paid().map(|transfer| transfer.amount_idr).sum::<i64>() <= owed_idr;
+        let is_rest_of = |first| is_within_refund && seen.is_of_lost_history(first) && !seen.is_of_lost_history(second);
+        let first = paid().find(|first| first.reference != second.reference && !is_rest_of(first))?;
         Some(format!("was refunded twice, by {first} and by {second}"))
     })
 }

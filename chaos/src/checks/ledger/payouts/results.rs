@@ -32,8 +32,10 @@ impl RefundResults {
         let (mut due, mut paid_idr, mut last_ns) = (0, 0, None);
         for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic) {
             due += 1;
-            let Some(transfer) = seen.books.transfers_of(payment).iter().find(|transfer| transfer.is_paid()) else { continue };
-            (paid_idr, last_ns) = (paid_idr + transfer.amount_idr, last_ns.max(transfer.paid_ns));
+            let paid = || seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid());
+            let sum_idr: i64 = paid().map(|transfer| transfer.amount_idr).sum();
+            let Some(transfer) = paid().next_back().filter(|_| sum_idr >= recorded.owed_idr) else { continue };
+            (paid_idr, last_ns) = (paid_idr + sum_idr, last_ns.max(transfer.paid_ns));
             let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
             waits_ms.push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
             kinds(seen, transfer).for_each(|kind| *counts.entry(kind.to_owned()).or_default() += 1);

@@ -228,6 +228,22 @@ fn restored_cluster_must_find_what_the_lost_history_paid() {
 }
 
 #[test]
+fn only_a_restore_can_leave_a_rest_to_pay() {
+    let pay_rest = |run: &mut Run| {
+        run.entries.extend([cap(3 * OWED_IDR), start("api", 2, 0)]);
+        run.pay("api", "stp-0-2", "d");
+        let (mut payment, refund) = reversed("d");
+        payment.reversals.extend(reversed("a").0.reversals);
+        run.ledger.insert("api", (payment, refund.map(|it| Refund { returned_idr: OWED_IDR, ..it })));
+    };
+    assert_violated("refunded twice", pay_rest);
+    assert_clean(|run| {
+        run.restore();
+        pay_rest(run);
+    });
+}
+
+#[test]
 fn run_without_coverage_is_inconclusive() {
     let require = |run: &mut Run| _ = run.required.insert("lost_response".to_owned(), 1);
     let (finding, _) = checked(require);
