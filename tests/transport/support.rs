@@ -51,7 +51,7 @@ pub(crate) struct TestNode {
     pub(crate) calls: Arc<CallMetrics>,
     pub(crate) dir: TempDir,
     storage_errors: Arc<Mutex<Vec<StorageError>>>,
-    node: ClusterNode,
+    pub(crate) node: ClusterNode,
     stop: watch::Sender<bool>,
     _serving: watch::Sender<bool>,
 }
@@ -234,6 +234,13 @@ impl TestNode {
             }
             assert!(Instant::now() < until, "still {status:?}");
             tokio::task::yield_now().await;
+        }
+    }
+
+    /// Executes commands as the leader does its own: without a caller. None may be refused.
+    pub(crate) async fn execute(&self, commands: Vec<stampede::domain::Command>) {
+        for reply in self.node.submit(commands, TEST_TIMEOUT).await.unwrap().replies {
+            assert!(!matches!(reply.outcome, stampede::domain::Outcome::Refused(_)), "{reply:?}");
         }
     }
 

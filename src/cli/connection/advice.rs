@@ -114,7 +114,7 @@ fn about_money(reason: &str, status: GrpcCode) -> (Code, &'static str) {
             "it was already settled differently: check your books, because if you also paid it out, it was refunded twice",
         ),
         ("REFUND_UNKNOWN", _) => (Code::NotFound, "list the refunds due with `stampede refund list`"),
-        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; look up the amount with `stampede refund list`"),
+        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; look up the amount with `stampede payment get`"),
         ("ORDER_NOT_ISSUED" | "ORDER_VOIDED" | "ORDER_EXPIRED", _) => {
             (Code::Failed, "check the order's state with `stampede order get`")
         }

@@ -57,7 +57,7 @@ pub(crate) enum OrderCommand {
     ///
     /// Only a whole order can be voided, and only within the policy's void window (`stampede
     /// settings get`). Its serial numbers become permanently void. The policy sets the share that
-    /// is refunded, which then appears in `stampede refund list`.
+    /// is refunded, which then appears in `stampede refund list --all`.
     #[command(after_help = examples!("stampede order void 0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d --dry-run"))]
     Void(void::VoidArgs),
 }

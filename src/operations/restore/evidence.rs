@@ -280,3 +280,22 @@ const fn is_revocation(command: &ClusterCommand) -> bool {
         ClusterCommand::ChangeAccess { change: AccessChange::RevokeKey { .. } | AccessChange::RevokeCertificate { .. }, .. }
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::payment::refund_command::PaidOut;
+    use crate::domain::{Gateway, PaymentId, Place, Reply};
+
+    /// As a lost payout it would be a settlement by hand, and the link's key would be used again.
+    #[test]
+    fn payout_of_an_attempt_is_repeated_unchanged() {
+        let payment = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new("p").unwrap() };
+        let (paid, reference) = (PaidOut::Link(2, Rupiah::from_idr(7_500)), SettlementReference::new("po-1").unwrap());
+        let command = RefundStep::RecordPayout { number: 3, paid, reference }.of(payment);
+        let reply = Reply { place: Place { log_index: 9, offset: 0 }, replayed: false, outcome: Outcome::RefundSettled };
+        let mut evidence = Evidence::default();
+        evidence.note_money_returned(&AuditedCommand { command: command.clone(), reply, expired: Vec::new() });
+        assert_eq!(evidence.payouts.iter().map(|it| (&it.command, it.amount)).collect::<Vec<_>>(), [(&command, None)]);
+    }
+}

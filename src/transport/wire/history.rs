@@ -57,12 +57,7 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             account_id: account.as_str().to_owned(),
             document_sha256: document.as_bytes().to_vec(),
         }),
-        Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(admin::SettleRefundRequest {
-            gateway: payment.gateway.as_str().to_owned(),
-            payment_id: payment.payment_id.as_str().to_owned(),
-            amount_idr: idr(*amount),
-            reference: reference.as_str().to_owned(),
-        }),
+        Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(settlement(payment, *amount, reference)),
         Command::SetPolicy(terms) => Logged::SetPolicy(admin::SetPolicyRequest {
             version: terms.version(),
             void_refund_percent: terms.void_refund_percent().get(),
@@ -177,12 +172,16 @@ fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
 }
 
 pub(super) fn refund_settled(payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) -> Event {
-    Event::RefundSettled(admin::SettleRefundRequest {
+    Event::RefundSettled(settlement(payment, amount, reference))
+}
+
+fn settlement(payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) -> admin::SettleRefundRequest {
+    admin::SettleRefundRequest {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),
         amount_idr: idr(amount),
         reference: reference.to_string(),
-    })
+    }
 }
 
 pub(super) fn payment_recorded(

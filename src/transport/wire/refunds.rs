@@ -43,8 +43,8 @@ pub fn refund(refund: &Refund) -> v1::Refund {
     }
 }
 
-/// The context of a read. The ledger's time stands still between writes, but the day of the cap
-/// ends all the same.
+/// The context of a read. Only a write advances the ledger's time, but the day of the cap ends
+/// without one.
 pub(crate) fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }

@@ -7,6 +7,8 @@ mod diagnostics;
 mod finance;
 mod indexes;
 mod operators;
+mod payout_files;
 mod people;
 mod reconcile;
+mod refunds;
 mod workbooks;

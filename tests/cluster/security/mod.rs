@@ -1,7 +1,9 @@
 //! TLS, roles and API keys, over real connections to real nodes.
 
+mod clerks;
 mod commands;
 mod connections;
+mod files;
 mod keys;
 mod rest;
 mod roles;

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod order_payments;
+mod refunds;
 
 use stampede::proto::admin::{GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest};
 use stampede::proto::v1;

@@ -147,7 +147,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs, undo: Undo) -> Result<(
     Ok(())
 }
 
-pub(crate) async fn send(global: &Global, message: &TransferRequest) -> Result<FailTransferResponse, Failure> {
+async fn send(global: &Global, message: &TransferRequest) -> Result<FailTransferResponse, Failure> {
     let check = format!("stampede payment get {}/{}", message.gateway, message.payment_id);
     let again = format!("repeat the command with --reference {}", message.reference);
     global.admins().send(&Call::write("recording the failed transfer", check, again), Client::fail_transfer, message).await

@@ -10,6 +10,7 @@ use crate::cli::ledger::describe_receipt;
 use crate::cli::ledger::payment::{self, PaymentArgs, confirm, status};
 use crate::cli::output::{self, note, rupiah};
 use crate::domain::payment::payout::AttemptState;
+use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
 use crate::proto::admin::{AbandonAttemptRequest, RetryRefundRequest};
@@ -20,7 +21,7 @@ pub(crate) struct AbandonArgs {
     #[command(flatten)]
     payment: PaymentArgs,
     /// Number of the attempt, as `payment get` shows it; defaults to the open one
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "NUMBER", value_parser = typed::count::<u32>)]
     attempt: Option<u32>,
     /// Skip the confirmation prompt, for scripts; needs --attempt
     #[arg(long, requires = "attempt")]

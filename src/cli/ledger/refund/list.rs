@@ -48,7 +48,7 @@ pub(crate) struct ListArgs {
     /// List the refunds that are held after a restore instead. Do not pay these out
     #[arg(long, conflicts_with_all = ["all", "state"])]
     held: bool,
-    /// List every unpaid refund, whoever pays it. Do not pay from this list
+    /// List the unpaid refunds of every payer. Do not pay from this list
     #[arg(long)]
     all: bool,
     /// Like --all, but only refunds in this state; may be repeated

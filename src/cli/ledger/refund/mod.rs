@@ -107,7 +107,7 @@ pub(crate) async fn run(global: &Global, command: RefundCommand) -> Result<(), F
 async fn send(global: &Global, message: &SettleRefundRequest) -> Result<SettleRefundResponse, Failure> {
     let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = message;
     let again = format!("stampede refund settle {gateway}/{payment_id} --amount-idr {amount_idr} --reference {reference}");
-    let call = Call::write("settling the refund", "stampede refund list", again);
+    let call = Call::write("settling the refund", format!("stampede payment get {gateway}/{payment_id}"), again);
     global.admins().send(&call, Client::settle_refund, message).await
 }
 

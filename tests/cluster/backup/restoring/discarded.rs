@@ -71,3 +71,36 @@ fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
     assert_eq!((&restored["payouts_file"], &restored["traffic_held"]), (&json!(null), &json!(true)));
     assert_eq!(started(earlier).json(None, &["recover", "status"])["traffic_held"], true);
 }
+
+#[test]
+fn discarded_payout_that_bounced_is_neither_repeated_nor_listed() {
+    let (mut old, folder) = (one_node(), Folder::new());
+    let orders = [(); 3].map(|()| sold(&old, "CPN"));
+    let refunds =
+        orders.each_ref().map(|it| old.json(None, &["order", "void", text(it, "order_id"), "--yes"])["refund_idr"].to_string());
+    let ([bounced, paid_again, reversed], amount) = (orders.each_ref().map(|order| text(order, "paid_by")), &refunds[0]);
+    let through = applied(&old).to_string();
+    for payment in [bounced, paid_again] {
+        old.json(None, &["refund", "settle", payment, "--amount-idr", amount, "--reference", "t-1"]);
+    }
+    old.json(
+        None,
+        &["payment", "reverse", reversed, "--kind", "refund", "--reference", "r-1", "--amount-idr", amount, "--yes"],
+    );
+    for payment in [bounced, paid_again, reversed] {
+        old.json(None, &["refund", "bounce", payment, "--yes"]);
+    }
+    old.json(None, &["refund", "settle", paid_again, "--amount-idr", amount, "--reference", "t-2"]);
+    folder.json(&old, "create", &[]);
+    old.kill(1);
+
+    let new = NewCluster::of(1);
+    let restored = new.json(&restore(&folder, &["--through", &through]));
+    let listed = fs::read_to_string(text(&restored, "payouts_file")).unwrap();
+    assert_eq!(listed, format!("payment,amount,reference\n\"{paid_again}\",{amount},\"t-2\"\n"));
+    let new = started(new);
+    new.json(None, &["recover", "finish", "--payouts", text(&restored, "payouts_file")]);
+    let due = new.json(None, &["refund", "list"]);
+    assert_eq!(due.as_array().unwrap().iter().map(|refund| text(refund, "payment")).collect::<Vec<_>>(), [bounced, reversed]);
+    assert_eq!(new.json(None, &["payment", "get", paid_again])["reference"], "t-2");
+}
