@@ -109,7 +109,9 @@ fn wrong_move(before: &LedgerTotals, after: &LedgerTotals, commands: Option<u64>
             return Some(format!("the real count of {name} rose from {was} to {is} with only {commands} real commands"));
         }
     }
-    let money = [("received", before.received_idr, after.received_idr), ("refunded", before.refunded_idr, after.refunded_idr)];
+    // A transfer that fails moves its money from the refunded to the due.
+    let owed = |totals: &LedgerTotals| totals.refunded_idr.saturating_add(totals.refund_due_idr);
+    let money = [("received", before.received_idr, after.received_idr), ("refunded or due", owed(before), owed(after))];
     let (name, was, is) = money.into_iter().find(|(_, was, is)| is < was && before.corrections == after.corrections)?;
     Some(format!("the real money {name} fell from {was} to {is} without a correction"))
 }
@@ -164,4 +166,18 @@ pub fn earlier_requests_are_replayed(evidence: &Evidence) -> Option<Finding> {
         }
     }
     (!runs.is_empty()).then_some(finding)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refunded_money_may_only_become_due_again() {
+        let before = LedgerTotals { refunded_idr: 100, refunds_settled: 1, ..LedgerTotals::default() };
+        let bounced = LedgerTotals { refunded_idr: 0, refund_due_idr: 100, refunds_due: 1, ..before };
+        assert_eq!(wrong_move(&before, &bounced, Some(1)), None);
+        let kept = LedgerTotals { refund_due_idr: 99, held_idr: 1, ..bounced };
+        assert!(wrong_move(&before, &kept, Some(1)).unwrap().contains("refunded or due fell from 100 to 99"));
+    }
 }

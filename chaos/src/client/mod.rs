@@ -180,37 +180,6 @@ struct NodeClient {
     slots: ConnectionSlots,
 }
 
-/// Matches the requests that go to the admin port.
-macro_rules! of_operators {
-    () => {
-        Request::OpenSeries { .. }
-            | Request::OpenSeriesWithFloor { .. }
-            | Request::SettleRefund { .. }
-            | Request::SetPolicy { .. }
-            | Request::GetPolicy
-            | Request::ListRefundsDue { .. }
-            | Request::ListOrders(_)
-            | Request::ListPayments(_)
-    };
-}
-use of_operators;
-
-/// Matches the requests that go to the admin port's refund service.
-macro_rules! of_refunds {
-    () => {
-        Request::Refund { .. } | Request::SetRefundPolicy(_)
-    };
-}
-use of_refunds;
-
-/// Matches the requests that go to the admin port's payment service.
-macro_rules! of_clerks {
-    () => {
-        Request::ReversePayment { .. } | Request::CorrectEntry { .. } | Request::VoidForSellerFault { .. }
-    };
-}
-use of_clerks;
-
 impl NodeClient {
     fn stream_for(&self, request: &Request) -> &Stream {
         if matches!(request, Request::RecordPayment { .. }) { &self.payments } else { &self.commands }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-use super::{Call, Transport, of_clerks, of_operators, of_refunds, rest};
+use super::unary::{of_clerks, of_operators, of_refunds};
+use super::{Call, Transport, rest};
 use crate::history::Request;
 use crate::limits;
 

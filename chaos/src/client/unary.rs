@@ -4,9 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::refunds::RefundClients;
-use super::{
-    Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, of_clerks, of_operators, of_refunds, operators,
-};
+use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, operators};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
@@ -14,6 +12,37 @@ use crate::proto::admin::payment_service_client::PaymentServiceClient;
 use crate::proto::v1::RedeemReceiptRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::receipt_service_client::ReceiptServiceClient;
+
+/// Matches the requests that go to the admin port.
+macro_rules! of_operators {
+    () => {
+        Request::OpenSeries { .. }
+            | Request::OpenSeriesWithFloor { .. }
+            | Request::SettleRefund { .. }
+            | Request::SetPolicy { .. }
+            | Request::GetPolicy
+            | Request::ListRefundsDue { .. }
+            | Request::ListOrders(_)
+            | Request::ListPayments(_)
+    };
+}
+pub(super) use of_operators;
+
+/// Matches the requests that go to the admin port's refund service.
+macro_rules! of_refunds {
+    () => {
+        Request::Refund { .. } | Request::SetRefundPolicy(_)
+    };
+}
+pub(super) use of_refunds;
+
+/// Matches the requests that go to the admin port's payment service.
+macro_rules! of_clerks {
+    () => {
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. } | Request::VoidForSellerFault { .. }
+    };
+}
+pub(super) use of_clerks;
 
 /// Clients for unary calls, one for each connection.
 #[derive(Clone)]

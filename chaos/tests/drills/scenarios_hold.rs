@@ -7,7 +7,8 @@ use std::process::Command;
 
 use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{
-    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Purpose, Record, Request, RunFacts, RunFolder, StatusSample,
+    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome, Purpose, Record, Request, Return, RunFacts, RunFolder,
+    StatusSample,
 };
 use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
@@ -145,6 +146,7 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
         matches!(record, Record::Invoke(Invoke { purpose: Purpose::Traffic, request: Request::PlaceOrder { .. }, .. }))
     };
     assert!(history(&run).skip_while(|record| !is_effect(record)).any(is_arrival), "the load ended before the rotation");
+    assert!(refusals(&run).contains("APPROVAL_REQUIRED"), "no entry needed the second clerk");
 
     let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
     assert_eq!(with_keys.status.code(), Some(1), "{with_keys:?}");
@@ -250,6 +252,8 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
     let sampled = history(&run).filter_map(|record| if let Record::Status(sample) = record { sample.totals } else { None });
     let totals = sampled.last().unwrap();
     assert!(totals.fees_idr > 0 && totals.reversals > 0 && totals.corrections > 0, "{totals:?}");
+    let refusals = refusals(&run);
+    assert!(refusals.contains("TRANSFER_FAILED") && refusals.contains("REFUND_CLAIMED"), "{refusals:?}");
 }
 
 #[test]
@@ -257,6 +261,14 @@ fn suite_runs_the_named_scenario() {
     let _machine = shared();
     // Even the lightest built-in scenario overloads unoptimised nodes.
     run_safely(&base().phases("1s", "2s", "1s").to_string(), &["suite", "short.toml", "--seeds", "1", "--jobs", "1"]);
+}
+
+fn refusals(run: &Path) -> std::collections::BTreeSet<String> {
+    let reason = |record| match record {
+        Record::Return(Return { outcome: Outcome::Refused { reason, .. }, .. }) => Some(reason.to_string()),
+        _ => None,
+    };
+    history(run).filter_map(reason).collect()
 }
 
 pub fn history(run: &Path) -> impl Iterator<Item = Record> {

@@ -53,8 +53,8 @@ pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferF
     admin::TransferFailed { payment, order_id: order_text(seen.order), transfer }
 }
 
-/// Leaves out the attempt's key, the clerk's name, the explanation and the gateway's deadline, which
-/// the log does not determine.
+/// Leaves out the attempt's key, the clerk's name, the explanation and the gateway's deadline,
+/// which the log does not determine.
 pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
     let attempt = |it: &v1::RefundAttempt| {
         let v1::RefundAttempt { number, link, amount_idr, started_at_ms, sends, sent_at_ms, .. } = *it;

@@ -116,6 +116,9 @@ impl Ledger {
         // A settlement and a reversal that followed it are one payout.
         let unpaid_again_idr = refund_part_idr.max(settled_idr);
         let paid_idr = (total_idr - due_before_idr - unpaid_again_idr).max(by_reversals_idr);
+        // Only a clerk can tell whether the buyer still has a settlement that no longer counts.
+        let needs_clerk = (settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference))
+            || settlements.iter().map(|part| part.amount_idr).sum::<i64>() > paid_idr;
         let mut room_idr = paid_idr;
         for part in &mut settlements {
             part.amount_idr = part.amount_idr.min(room_idr);
@@ -125,7 +128,7 @@ impl Ledger {
             self.add_failure(name, self.bare_failure(place, &gone.reference));
         }
 
-        // What the buyer lacks of the entitlement. If it is negative, other reversals took too much.
+        // What the buyer lacks of the entitlement. It is negative if other reversals took more.
         let short_idr = self.entitlement_idr(name) - total_idr - withdrawn_idr(&self.payments[name].reversals);
         let newly_owed_idr = short_idr.clamp(0, reversed_idr - refund_part_idr);
         let unpaid_idr = total_idr + newly_owed_idr - paid_idr;
@@ -133,11 +136,10 @@ impl Ledger {
         let due_idr = unpaid_idr - covered_idr;
         if due_idr > due_before_idr || (unpaid_again_idr > 0 && due_idr > 0) {
             self.owe_again(place, name, due_idr, paid_idr + covered_idr, settlements);
-            let was_by_hand = settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference);
             self.change_progress(name, |it| {
                 it.has_bounced |= unpaid_again_idr > 0;
                 it.note_bounce(reference);
-                if was_by_hand {
+                if needs_clerk {
                     it.leave_to_clerk();
                 }
             });

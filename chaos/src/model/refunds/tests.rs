@@ -260,6 +260,15 @@ fn claim_has_one_batch_and_a_bounce_stays_with_the_clerk() {
 }
 
 #[test]
+fn failed_reversal_takes_the_settlement_that_stood_for_it() {
+    let mut story = Story::due();
+    story.runs(&[(settle(PRICE_IDR, "t"), "done"), (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "done")]);
+    assert_eq!(story.money(), [0, PRICE_IDR, 0, 0]);
+    story.runs(&[(fail_transfer("r"), "done"), (settle(PRICE_IDR, "t"), "TRANSFER_FAILED")]);
+    assert_eq!((story.status().as_str(), story.money()), ("Bounced Clerk payout_bounced", [PRICE_IDR, 0, 0, 0]));
+}
+
+#[test]
 fn dispute_holds_the_refund_until_it_ends_in_either_order() {
     let mut story = Story::due();
     let open = |reference: &str| step(RefundStep::OpenDispute(reference.into()));
