@@ -22,6 +22,7 @@ pub use crate::domain::stamping::recovery::{Origin, StampingRecovery};
 pub use crate::input::metrics_page::MetricsPage;
 pub use crate::storage::log::integrity::RepairPolicy;
 use crate::storage::{LedgerScan, StorageError};
+pub use crate::transport::gateways::testing::serve_with_snap_keys;
 
 /// Describes each index that differs from the records.
 ///

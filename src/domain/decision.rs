@@ -17,7 +17,6 @@ use super::totals::Totals;
 
 /// A record's new value, or its removal. Storage derives its indexes from these.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "nearly every command changes the totals; a box would cost each an allocation")]
 pub enum Change {
     Series(Series),
     Order(Order),

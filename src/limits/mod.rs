@@ -4,25 +4,35 @@
 //! on-disk format. No stored data depends on the others.
 
 mod backup;
+mod clerks;
 mod consensus;
 mod console;
+mod finance;
 mod format;
 mod leases;
 mod memory;
+mod monitoring;
+mod notifications;
 mod operations;
 mod recovery;
+mod refunds;
 mod repair;
 mod storage;
 mod transport;
 
 pub use backup::*;
+pub(crate) use clerks::*;
 pub use consensus::*;
 pub use console::*;
+pub(crate) use finance::*;
 pub use format::*;
 pub(crate) use leases::*;
 pub use memory::MemoryBudget;
+pub(crate) use monitoring::*;
+pub(crate) use notifications::*;
 pub use operations::*;
 pub(crate) use recovery::*;
+pub(crate) use refunds::*;
 pub(crate) use repair::*;
 pub use storage::*;
 pub use transport::*;

@@ -376,6 +376,10 @@ fn link_that_pays_too_much_is_a_loss_outside_the_gateways_total() {
 #[test]
 fn unconfirmed_bounce_is_not_paid_again_automatically() {
     let mut books = Books::automatic();
+    books.does([settle("p", 15_000, "t"), reverse("p", "r", part(15_000)), fail("r")]);
+    assert_eq!(books.status("p"), (RefundState::Bounced, Payer::Clerk, Some(Obstacle::PayoutBounced)));
+
+    let mut books = Books::automatic();
     books.does([settle("p", 15_000, "t"), by(Role::Gateway, "midtrans", fail("t"))]);
     books.refuses(&start(1), Refusal::RefundNotAutomatic);
     books.does([of_p(RefundStep::Retry), start(1), accept(1, Channel::Refund, "r1")]);

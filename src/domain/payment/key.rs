@@ -51,7 +51,7 @@ mod tests {
     #[test]
     fn keys_never_change() {
         let payment = name("xendit", "ewc_1-2");
-        assert_eq!(refund_key(&payment, 1).as_str(), "@KEY@");
+        assert_eq!(refund_key(&payment, 1).as_str(), "stp-7fe44eb43af9f3fbafa86eda278d90-1");
         assert_eq!(link_key(&payment, 2), "stampede-refund-2-xendit_ewc_1-2");
     }
 

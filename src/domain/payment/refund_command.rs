@@ -69,7 +69,6 @@ impl PaidOut {
 
 /// `RecordPayout` has the outcome of a reversal or a settlement, unless it only ends its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "an outcome has it in a box")]
 pub enum RefundOutcome {
     /// The command says all that happened.
     Done,

@@ -271,7 +271,9 @@ mod tests {
             Some(Outcome::PaymentRecorded(outcome)) => Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?),
             Some(Outcome::Refused(_)) => return None,
             // `tests/storage/golden.rs` round-trips these.
-            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_) | Outcome::Recovery(_)) => return None,
+            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_) | Outcome::Recovery(_) | Outcome::Refund(_)) => {
+                return None;
+            }
         })
     }
 

@@ -149,7 +149,7 @@ impl World {
         let ledger = &self.twin.ledger;
         assert_eq!(codec::command_from_proto(&codec::command_to_proto(command)).as_ref(), Ok(command));
         assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(), Ok(&reply));
-        assert_eq!(violations(ledger), [], "seed {seed}: after {command:?} on {before:#?}");
+        assert_eq!(violations(ledger), [], "seed {seed}: after {command:?}");
         for refund in ledger.all_refunds() {
             assert_eq!(codec::decode_refund(&codec::encode_refund(refund)).as_ref(), Ok(refund), "seed {seed}");
         }
@@ -213,7 +213,7 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
         }
         assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()), "seed {seed}");
         assert_sound(&ledger);
-        assert_refunds_due_counted(&ledger, &twin);
+        assert_refunds_due_counted(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let Ok(approval) = twin.ledger.approval(&payment_name(ORDER));
         assert_eq!(ledger.view().approval(&payment_name(ORDER)).unwrap(), approval);

@@ -100,8 +100,12 @@ fn undo<V: LedgerView>(
     let refund_part = reversal.as_ref().map_or(Rupiah::ZERO, |it| it.refund_part);
     let gone = refund_part.max(settlement.map_or(Rupiah::ZERO, |it| it.amount));
     let by_reversals = records.payment.reversed().minus(records.payment.withdrawn());
-    let paid = total.minus(due_before).minus(gone).max(by_reversals);
-    let dropped = trim(&mut by_hand, paid);
+    let in_hand = by_hand.iter().fold(Rupiah::ZERO, |sum, part| sum.plus(part.amount));
+    let paid = total.minus(due_before).minus(gone).clamp(by_reversals, by_reversals.plus(in_hand));
+    // A settlement that goes with it may have been a bank transfer, which the buyer still has.
+    let needs_clerk = needs_clerk || in_hand > paid;
+    let mut dropped = trim(&mut by_hand, paid);
+    dropped.retain(|reference| !records.payment.has_reversal(reference));
     records.payment.failures.extend(dropped.into_iter().map(|it| FailedTransfer::unrecorded(it, step.place, step.now)));
 
     // 2. What is owed for void stamps, as far as the money that came back pays for it.
@@ -122,7 +126,7 @@ fn undo<V: LedgerView>(
             refund.reopen(due, paid.plus(covered), by_hand, step.place);
             refund.payout.note_bounce(reference, is_payout);
             refund.payout.obstacle = needs_clerk.then_some(Obstacle::PayoutBounced).or(refund.payout.obstacle);
-        } else if let Some(last) = records.payment.reversals.last() {
+        } else if let Some(last) = records.payment.reversals.iter().rfind(|it| it.refund_part > Rupiah::ZERO) {
             refund.settled = Some(Settlement { reference: last.reference.clone(), place: last.place, at: last.at });
             (refund.payout.parts, refund.payout.revisions) = (by_hand, refund.payout.revisions + 1);
         }

@@ -201,7 +201,11 @@ impl Records {
     /// Returns why the refund API cannot pay it.
     fn unsupported(&self, statement: &Statement) -> Option<Obstacle> {
         let support = statement.method.or(self.payment.method).map(|method| method.refund_support(&self.payment.name.gateway));
-        statement.obstacle.or(match support {
+        // The gateway's count holds too, because a lost history may have gone on to a link.
+        let failed = statement.transfers.iter().filter(|transfer| transfer.state == TransferState::Failed);
+        let is_given_up =
+            !self.refund.payout.is_released && (1..).zip(failed).any(|(nth, _)| nth == limits::REFUND_FAILURES_MAX);
+        statement.obstacle.or(is_given_up.then_some(Obstacle::TooManyFailures)).or(match support {
             Some(RefundSupport::Never) => Some(Obstacle::MethodNotRefundable),
             Some(RefundSupport::WholeOnly) if self.refund.amount != self.payment.amount => Some(Obstacle::PartialNotSupported),
             _ => None,
