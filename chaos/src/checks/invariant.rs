@@ -67,7 +67,8 @@ invariants! {
     IssuedOrRefunded, "V5", "a payment has issued stamps or a refund, never both",
     "A payment keeps its outcome and either pays for an issued order or has a refund, which is the \
      full amount unless the order was voided. At most one payment is applied to an order, and a \
-     refund is settled at most once. A voided order stays voided and has no stamp on a document. A \
+     refund is settled at most once, unless its transfer fails. Stamps that an undone reversal \
+         voided are owed. A voided order stays voided and has no stamp on a document. A \
      fee is no part of the price. Money that went back pays the refund that is due or voids unused \
      stamps, and what the buyer has beyond the payment is recorded as a loss.";
 
@@ -80,12 +81,13 @@ invariants! {
     Reconciliation, "V7", "the ledger matches the payment provider's charges and payouts",
     "Every charge is recorded as a payment with the same order, amount, fee and reversals, and \
      every recorded payment was charged. Every payout is a settled refund with the same amount and \
-     reference, and every settled refund was paid out by the clerk or by a reversal.";
+     reference, and every settled refund was paid out by the clerk or by a reversal. Every failed \
+         transfer failed at the provider, and a payout that bounced does not count.";
 
     Idempotence, "V8", "same id and body, same response; same id and another body, refused",
     "Only one request body is accepted under an id, and at most one call is reported as its first \
      execution. A repeat of an accepted request gets the same result and log position, and is \
-     never refused.";
+     never refused unless its transfer has failed.";
 
     NoEffect, "V9", "a call that was refused or not done had no effect",
     "Every client command in the log was sent by a client, and every effect comes from a call that \
@@ -181,7 +183,8 @@ invariants! {
 
     RealLedger, "V26", "the real ledger's totals move only as they may, and not by the drill",
     "In a live drill, the real ledger's totals balance in every status sample, and are equal on all \
-     nodes at the same index. Its counts never fall, and received and refunded money fall only with \
+     nodes at the same index. Its counts never fall, and received money, and the sum of refunded \
+         and due money, fall only with \
      a correction. No count grows by more than the log has commands of other ledgers, and without \
      such a command no total changes.";
 
@@ -232,11 +235,11 @@ mod tests {
 
     #[test]
     fn ids_are_numbered_in_order() {
-        assert_eq!(Invariant::ALL.len(), 29);
+        assert_eq!(Invariant::ALL.len(), 30);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V30", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V31", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]

@@ -10,15 +10,15 @@ use stampede_chaos::scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, shared};
+use crate::support::{TOOL, exclusive};
 
 /// A built-in scenario without its faults and bounds, and with time for unoptimised nodes.
 fn shortened(name: &str) -> ScenarioBuilder {
     let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
     built_in.retain(|key, _| ["cluster", "traffic", "refunds", "disaster"].contains(&key));
     let changes = "
-        cluster.config.refunds.request_timeout = '2s'
-        traffic.orders = '20/s'
+        cluster.config.refunds = { request_timeout = '2s', per_second = 10 }
+        traffic.orders = '15/s'
         refunds = { at_least = 60, stall_max = '90s' }
     ";
     base().with(&built_in.to_string()).with(changes)
@@ -35,9 +35,10 @@ fn all_paid(run: &Path) -> Value {
 
 #[test]
 fn refunds_are_paid_once_through_a_kill_and_a_partition() {
-    let _machine = shared();
+    let _machine = exclusive();
     // So that even these few refunds meet every mishap.
     let mishaps = "
+        traffic.orders = '8/s'
         [refunds]
         daily_cap_idr = 300000
         notice_delay_max = '2s'
@@ -45,12 +46,12 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
         lost_request = '8%'
         slow_request = '8%'
         lost_response = '10%'
-        failed_transfer = '15%'
-        bounce = '15%'
+        failed_transfer = '20%'
+        bounce = '20%'
         expired_link = '25%'
     ";
-    let scenario = shortened("refund-rush").with(mishaps).phases("2s", "10s", "2s");
-    let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault("isolate-leader", "6s", "2s");
+    let scenario = shortened("refund-rush").with(mishaps).phases("2s", "12s", "2s");
+    let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault("isolate-leader", "7s", "2s");
     let (_folder, run) = run_scenario(&scenario);
     let refunds = all_paid(&run);
     assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("last refund paid"));
@@ -63,7 +64,7 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
 
 #[test]
 fn restore_in_the_middle_of_payouts_pays_none_twice() {
-    let _machine = shared();
+    let _machine = exclusive();
     // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
     let (_folder, run) = run_scenario(&shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"));
     let refunds = all_paid(&run);

@@ -18,7 +18,7 @@ use crate::limits;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
 use crate::proto::admin::{ListRefundsRequest, RefundPolicy};
 use crate::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
-use crate::proto::v1::{Refund, RefundReason, RefundState, RequestPayoutLinkRequest};
+use crate::proto::v1::{Refund, RefundPayer, RefundState, RequestPayoutLinkRequest};
 use crate::scenario::Mishap;
 use crate::traffic::retry::RetryableCall;
 
@@ -56,9 +56,9 @@ impl Portal {
         }
     }
 
-    /// A clerk must check the refund of an unknown order, and this run has none.
+    /// Whether only a clerk could pay more. The run has none, and V30 checks what is left to one.
     pub(super) async fn shows_all_paid(&self) -> bool {
-        self.unpaid().await.is_some_and(|unpaid| unpaid.iter().all(|refund| refund.reason() == RefundReason::OrderUnknown))
+        self.unpaid().await.is_some_and(|unpaid| unpaid.iter().all(|refund| refund.payer() == RefundPayer::Clerk))
     }
 
     /// A failure needs no handling, because the next list shows that the link is still wanted.

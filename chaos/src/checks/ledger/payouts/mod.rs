@@ -69,6 +69,13 @@ impl Observed {
         Ok(Self { books, attempts, ledger, unexported_ns })
     }
 
+    /// Whether a lost history paid less than is owed now, and the leader has rightly left the rest
+    /// to a clerk. The order's other payment may have been refunded too much in return.
+    fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
+        let is_part = |it: &Transfer| it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it);
+        recorded.is_with_clerk && self.books.transfers_of(payment).iter().any(is_part)
+    }
+
     /// Whether a history that a restore lost began this transfer.
     fn is_of_lost_history(&self, transfer: &Transfer) -> bool {
         let is_kept = transfer.attempt().is_some_and(|attempt| self.attempts.kept.contains(&attempt));
@@ -185,7 +192,7 @@ fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Op
     if let Some(unknown) = paid.iter().filter(is_named).find(|transfer| !recorded.references.contains(&transfer.reference)) {
         return Some(format!("was refunded by {unknown}, but the ledger names {:?}", recorded.references));
     }
-    if !recorded.is_automatic {
+    if !recorded.is_automatic || seen.is_left_to_clerk(payment, recorded) {
         return None;
     }
     match (paid_idr >= recorded.owed_idr, recorded.is_settled) {

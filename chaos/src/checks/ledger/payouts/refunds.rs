@@ -6,7 +6,7 @@ use std::path::Path;
 use crate::history::{DelimitedReader, PaymentName, Text, wire};
 use crate::proto::admin::ScanLedgerResponse;
 use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::v1::{self, Payment, Refund, RefundReason};
+use crate::proto::v1::{self, Payment, Refund, RefundPayer, RefundReason};
 use crate::util::hash::Map;
 
 #[derive(Debug, Default)]
@@ -17,6 +17,7 @@ pub(super) struct Recorded {
     pub(super) is_automatic: bool,
     pub(super) due_at_ms: i64,
     pub(super) is_settled: bool,
+    pub(super) is_with_clerk: bool,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
     /// The sum and the references of its reversals and settlements.
@@ -42,6 +43,7 @@ impl Recorded {
             is_automatic: refund.reason() != RefundReason::OrderUnknown,
             due_at_ms: refund.due_at_ms,
             is_settled: refund.settled.is_some(),
+            is_with_clerk: refund.payer() == RefundPayer::Clerk,
             paid_index: refund.settled.as_ref().and_then(|settled| settled.position).map_or(0, |place| place.log_index),
             whereabouts: format!("state {:?}, obstacle {:?}, attempt {:?}", refund.state(), refund.obstacle, refund.attempt),
             ..recorded

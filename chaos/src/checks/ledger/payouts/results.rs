@@ -31,6 +31,10 @@ impl RefundResults {
         let (mut counts, mut waits_ms) = (seen.books.mishaps.clone(), Vec::new());
         let (mut due, mut paid_idr, mut last_ns) = (0, 0, None);
         for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic) {
+            if seen.is_left_to_clerk(payment, recorded) {
+                *counts.entry("left_to_clerk".to_owned()).or_default() += 1;
+                continue;
+            }
             due += 1;
             let paid = || seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid());
             let sum_idr: i64 = paid().map(|transfer| transfer.amount_idr).sum();

@@ -6,7 +6,7 @@ use crate::history::{ProviderEvent, ProviderStep, Record};
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::admin::refund_command::{Command, Resend, Start};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
-use crate::proto::v1::{self, Payment, Refund, RefundReason, Reversal, Settlement};
+use crate::proto::v1::{self, Payment, Refund, RefundPayer, RefundReason, Reversal, Settlement};
 use crate::util::stats::MS;
 
 const CHARGED_IDR: i64 = 20_000;
@@ -241,6 +241,24 @@ fn only_a_restore_can_leave_a_rest_to_pay() {
         run.restore();
         pay_rest(run);
     });
+}
+
+#[test]
+fn only_such_a_rest_may_wait_for_a_clerk() {
+    let leave_rest = |run: &mut Run, payer: RefundPayer| {
+        let rest = refund(None).map(|it| Refund { returned_idr: OWED_IDR, payer: payer.into(), ..it });
+        run.ledger.insert("api", (reversed("a").0, rest));
+    };
+    assert_violated("was never paid", |run| leave_rest(run, RefundPayer::Clerk));
+    let after_restore = |payer| {
+        checked(|run| {
+            run.restore();
+            leave_rest(run, payer);
+        })
+    };
+    assert_eq!(after_restore(RefundPayer::Automatic).0.violations, 1);
+    let (finding, results) = after_restore(RefundPayer::Clerk);
+    assert_eq!((finding.violations, results.due, results.counts["left_to_clerk"]), (0, 1, 1), "{finding:?}");
 }
 
 #[test]
