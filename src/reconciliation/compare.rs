@@ -213,17 +213,29 @@ impl Scope {
                 let is_free = entry.movement.is_transfer() || row_of(*at).is_none() || is_its_row(at);
                 self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
             };
-            let has_room = |at: &usize| {
+            let room_idr = |at: usize| {
                 let taken_idr =
-                    owned[*at].iter().filter(|it| it.takes_money()).map(|it| it.amount_idr).fold(0, i64::saturating_add);
-                order.ledger[*at].reversed_idr() + order.ledger[*at].by_hand_idr - taken_idr >= entry.amount_idr
+                    owned[at].iter().filter(|it| it.takes_money()).map(|it| it.amount_idr).fold(0, i64::saturating_add);
+                order.ledger[at].reversed_idr() + order.ledger[at].by_hand_idr - taken_idr
             };
+            let has_room = |at: &usize| room_idr(*at) >= entry.amount_idr;
+            let is_due = |at: &usize| room_idr(*at) + order.ledger[*at].due_idr >= entry.amount_idr;
             let candidates = || (0..order.ledger.len()).filter(may_be_its);
-            match named
-                .or_else(|| candidates().find(is_its_row))
-                .or_else(|| candidates().find(has_room))
-                .or_else(|| candidates().next())
-            {
+            // Midtrans' order id also covers its further transactions, which are refunded as duplicates.
+            let is_shared = |at: &usize| {
+                self.source == Source::Midtrans
+                    && entry.movement.is_transfer()
+                    && !self.has_same_transaction(entry, &order.ledger[*at])
+            };
+            let owner = match named {
+                Some(at) if !is_shared(&at) => Some(at),
+                Some(at) => {
+                    let all = || std::iter::once(at).chain(candidates());
+                    all().find(has_room).or_else(|| all().find(is_due)).or(named)
+                }
+                None => candidates().find(is_its_row).or_else(|| candidates().find(has_room)).or_else(|| candidates().next()),
+            };
+            match owner {
                 Some(at) => owned[at].push(entry),
                 None => ownerless.push(entry),
             }

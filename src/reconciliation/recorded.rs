@@ -16,6 +16,8 @@ pub(super) struct Recorded {
     pub(super) transfers: Vec<Transfer>,
     /// What clerks settled beyond the reversals. They may have refunded it at the gateway.
     pub(super) by_hand_idr: i64,
+    /// What is still due of its refund.
+    pub(super) due_idr: i64,
     /// The number of its latest payout link, if the latest attempt is one, and the link's reference.
     pub(super) link: Option<(u32, String)>,
 }
@@ -69,7 +71,8 @@ impl Recorded {
             let kind = if it.kind() == ReversalKind::Chargeback { Kind::Chargeback } else { Kind::Refund };
             add(kind, &it.reference, it.amount_idr, it.reversed_at_ms);
         }
-        let mut paid_idr = refund.returned_idr + if refund.settled.is_some() { refund.amount_idr } else { 0 };
+        let due_idr = if refund.settled.is_none() { refund.amount_idr } else { 0 };
+        let mut paid_idr = refund.returned_idr + refund.amount_idr - due_idr;
         let parts = refund.parts.into_iter().filter_map(|part| Some((part.settlement?, part.amount_idr)));
         for (Settlement { reference, settled_at_ms, .. }, idr) in parts.chain(refund.settled.map(|it| (it, refund.amount_idr)))
         {
@@ -93,6 +96,7 @@ impl Recorded {
             at_ms: payment.recorded_at_ms,
             aliases: payment.aliases.clone(),
             transfers,
+            due_idr,
             by_hand_idr: (paid_idr - payment.reversals.iter().map(|it| it.refund_part_idr).sum::<i64>()).max(0),
             link: (attempt.link > 0).then_some((attempt.link, attempt.reference)),
         }

@@ -28,8 +28,12 @@ impl Entry {
     fn is_same_subject(&self, other: &Self) -> bool {
         let is_alike =
             self.is_same_charge(other) && (self.amount_idr, &self.transaction) == (other.amount_idr, &other.transaction);
-        // A payment can have several refunds of one amount.
-        is_alike && (!self.movement.is_transfer() || (&self.time, &self.transfer) == (&other.time, &other.transfer))
+        // Otherwise only a time of day tells a repeat from a second one of the same amount.
+        let is_identified = self.has_own_id || self.time == other.time && self.time.end - self.time.start == 1;
+        // A chargeback that was won can be made again.
+        is_alike
+            && is_identified
+            && (!self.movement.is_transfer() || (&self.time, &self.transfer) == (&other.time, &other.transfer))
     }
 }
 
@@ -57,8 +61,9 @@ impl<'a> Rows<'a> {
                 it.movement == Movement::Sent && it.amount_idr == credit.amount_idr && is_same_way
             };
             let by_id = returns.iter().position(|it| is_debit(it) && it.transfer.is_some() && it.transfer == credit.transfer);
-            // A later transfer is one that was sent again.
-            let by_amount = || returns.iter().position(|it| is_debit(it) && it.time.start < credit.time.end);
+            // Two refunds with ids differ, and a later transfer is one that was sent again.
+            let may_be_its = |it: &Entry| it.way != Way::Refund || it.transfer.is_none() || credit.transfer.is_none();
+            let by_amount = || returns.iter().position(|it| is_debit(it) && may_be_its(it) && it.time.start < credit.time.end);
             if let Some(debit) = by_id.or_else(by_amount) {
                 returns.remove(debit);
             }

@@ -79,6 +79,8 @@ pub(super) struct Entry {
     pub(super) transaction: Option<String>,
     /// A digest of Xendit's id of the transfer.
     pub(super) transfer: Option<String>,
+    /// Its ids tell it from any other payment or transfer of its order.
+    pub(super) has_own_id: bool,
     /// The payment that the ledger shows to be the transfer's, as `GATEWAY/ID`.
     pub(super) owner: Option<String>,
 }
@@ -189,7 +191,7 @@ impl Statement {
     fn entry(&self, (movement, way): (Movement, Way), is_compared: bool) -> Result<Entry, String> {
         let (table, source) = (&self.table, self.source);
         table.check_width()?;
-        let time = self.time()?;
+        let time = time_of(table, self.zone, self.date_order)?;
         if !self.is_rupiah() {
             return Err(table.bad(CURRENCY, "must be IDR"));
         }
@@ -222,31 +224,35 @@ impl Statement {
             key: key(own_id),
             transaction: PaymentId::new(transaction).ok().map(|_| transaction.to_owned()),
             transfer: key(transfer),
+            has_own_id: match source {
+                Source::Midtrans => !movement.is_transfer() && !transaction.is_empty(),
+                Source::Xendit => !movement.is_transfer() || !transfer.is_empty(),
+            },
             owner: None,
         })
     }
+}
 
-    fn time(&self) -> Result<Range<i64>, String> {
-        let table = &self.table;
-        let has_date = |column: &Column| !["", "-"].contains(&table.raw(*column)) && !dates::is_clock(table.raw(*column));
-        let column = TIME.alternatives().find(has_date).unwrap_or(TIME);
-        let clock = CLOCK.alternatives().find(|clock| dates::is_clock(table.raw(*clock)));
-        let zone = match table.text(ZONE)? {
-            "" => table.zone(column).or_else(|| table.zone(clock?)).unwrap_or(self.zone),
-            label => Zone::parse_label(label).map_err(|why| table.bad(ZONE, why))?,
-        };
-        let span = |text: &str| dates::span(text, zone, self.date_order);
-        let text = table.text(column)?;
-        let time = span(text).map_err(|why| table.bad(column, why))?;
-        match clock.filter(|_| time.end - time.start > 1) {
-            Some(clock) => {
-                // Only the standard form of a date takes a fraction of a second.
-                let of_day = table.text(clock)?;
-                let of_day = if of_day.matches(':').count() == 2 { of_day.split('.').next().unwrap_or(of_day) } else { of_day };
-                span(&format!("{text} {of_day}")).map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
-            }
-            None => Ok(time),
+/// Returns the time of the current row. `zone` holds unless the file names one.
+pub(super) fn time_of(table: &Table, zone: Zone, date_order: Option<DateOrder>) -> Result<Range<i64>, String> {
+    let has_date = |column: &Column| !["", "-"].contains(&table.raw(*column)) && !dates::is_clock(table.raw(*column));
+    let column = TIME.alternatives().find(has_date).unwrap_or(TIME);
+    let clock = CLOCK.alternatives().find(|clock| dates::is_clock(table.raw(*clock)));
+    let zone = match table.text(ZONE)? {
+        "" => table.zone(column).or_else(|| table.zone(clock?)).unwrap_or(zone),
+        label => Zone::parse_label(label).map_err(|why| table.bad(ZONE, why))?,
+    };
+    let span = |text: &str| dates::span(text, zone, date_order);
+    let text = table.text(column)?;
+    let time = span(text).map_err(|why| table.bad(column, why))?;
+    match clock.filter(|_| time.end - time.start > 1) {
+        Some(clock) => {
+            // Only the standard form of a date takes a fraction of a second.
+            let of_day = table.text(clock)?;
+            let of_day = if of_day.matches(':').count() == 2 { of_day.split('.').next().unwrap_or(of_day) } else { of_day };
+            span(&format!("{text} {of_day}")).map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
         }
+        None => Ok(time),
     }
 }
 

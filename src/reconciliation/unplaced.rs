@@ -1,5 +1,5 @@
-//! Xendit's refunds, chargebacks and payout links, whose rows need not name an order. They wait here
-//! for a payment of the ledger that knows their id or key.
+//! Xendit's refunds, chargebacks and payout links, whose rows need not name an order. They wait
+//! here for a payment of the ledger that knows their id or key.
 
 use std::collections::HashMap;
 

@@ -1,7 +1,8 @@
 //! Recording of a payout file's rows, for `refund settle --file` and `recover finish`.
 //!
-//! Failures go first, so that a refund whose transfer came back is due again before its new transfer
-//! settles it. A row that the ledger refuses does not hold up the others.
+//! Failures go first, so that a refund whose transfer came back is due again before its new
+//! transfer settles it. A row that the ledger refuses does not hold up the others. Plain successes
+//! and failures need only the admin port. Any other row is first compared with its payment.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
@@ -102,13 +103,15 @@ pub(super) struct Recorder<'a> {
     /// The payouts are those of a history that a restore lost.
     are_lost: bool,
     level: OnceCell<FeatureLevel>,
+    /// Why the client port did not answer. It is not tried again for each row.
+    unreadable: RefCell<Option<String>>,
     /// Each payment's first entry that was approved or foreseen, which the ledger does not show.
     proposed: RefCell<HashMap<String, Entry>>,
 }
 
 impl<'a> Recorder<'a> {
     pub(super) fn new(global: &'a Global, mode: Mode, are_lost: bool) -> Self {
-        Self { global, mode, are_lost, level: OnceCell::new(), proposed: RefCell::default() }
+        Self { global, mode, are_lost, level: OnceCell::new(), unreadable: RefCell::default(), proposed: RefCell::default() }
     }
 
     /// Returns the verdicts by the indexes of their rows. It stops if the cluster does not answer,
@@ -135,7 +138,9 @@ impl<'a> Recorder<'a> {
 
     async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
         match self.record(payout, is_at_gateway).await {
-            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status.is_failure() => Ok(Verdict::NotPaidOut),
+            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed => {
+                Ok(Verdict::NotPaidOut)
+            }
             Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => Ok(Verdict::PaymentUnknown(failure.message)),
             Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(Verdict::CameBack),
             Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => {
@@ -159,13 +164,25 @@ impl<'a> Recorder<'a> {
                 result => return result,
             }
         }
+        if payout.is_plain_failure() && !is_at_gateway {
+            if payout.reference.is_empty() {
+                return Ok(Verdict::NotPaidOut);
+            }
+            if self.mode == Mode::Record && self.has_failures().await? {
+                // The reference may be the key of an automatic attempt.
+                match self.fail(payout, payout.reference.clone()).await {
+                    Err(failure) if has_reason(&failure, "ATTEMPT_OPEN") => {}
+                    result => return result,
+                }
+            }
+        }
         let payment = self.fetch(payout).await?;
         let own_id = payment.name.as_ref().filter(|_| !self.are_lost).map_or(&payout.payment_id, |name| &name.payment_id);
         Ok(match (payout.step(&payment, is_at_gateway), self.mode) {
             (Step::Pay(reference), Mode::Record) => self.pay(&request(payout, own_id, &reference)).await?,
             (Step::Pay(reference), _) => self.foresee(&payment, &request(payout, own_id, &reference)).await?,
-            (Step::Undo(reference), _) => self.undo(&payment, reference).await?,
-            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => self.fail(&payment, reference).await?,
+            (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
+            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => self.fail(payout, reference).await?,
             (Step::Remember(_) | Step::Nothing, _) => Verdict::NotPaidOut,
             (Step::Recorded, _) => Verdict::AlreadyRecorded,
             (Step::CameBack, _) => Verdict::CameBack,
@@ -174,10 +191,19 @@ impl<'a> Recorder<'a> {
         })
     }
 
+    /// If the client port does not answer, only the rows that need it are refused.
     async fn fetch(&self, Payout { gateway, payment_id, .. }: &Payout) -> Result<Payment, Failure> {
         let message = GetPaymentRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), ..Default::default() };
-        let call = Call::read("reading the payment");
-        Ok(self.global.servers().send(&call, IssuanceServiceClient::get_payment, &message).await?.payment.unwrap_or_default())
+        if self.unreadable.borrow().is_none() {
+            let call = Call::read("reading the payment");
+            match self.global.servers().send(&call, IssuanceServiceClient::get_payment, &message).await {
+                Ok(found) => return Ok(found.payment.unwrap_or_default()),
+                Err(failure) if is_refusal(&failure) => return Err(failure),
+                Err(failure) => *self.unreadable.borrow_mut() = Some(failure.message),
+            }
+        }
+        let why = self.unreadable.borrow().clone().unwrap_or_default();
+        Err(Failure::new(Code::Failed, format!("this row must be compared with its payment, so check --server: {why}"), ""))
     }
 
     /// Whether the ledger can record that a transfer failed.
@@ -234,7 +260,7 @@ impl<'a> Recorder<'a> {
         approve::send(self.global, (gateway, payment_id), entry).await.map(|_| Verdict::Approved)
     }
 
-    async fn undo(&self, payment: &Payment, reference: String) -> Result<Verdict, Failure> {
+    async fn undo(&self, payout: &Payout, payment: &Payment, reference: String) -> Result<Verdict, Failure> {
         if !self.has_failures().await? {
             return Ok(Verdict::Refused(
                 "it came back, but the ledger has it as paid, and needs feature level 2 to record that: finish the upgrade, \
@@ -243,18 +269,15 @@ impl<'a> Recorder<'a> {
             ));
         }
         if self.mode == Mode::Record {
-            return self.fail(payment, reference).await;
+            return self.fail(payout, reference).await;
         }
-        self.propose(payment, payment.name.as_ref().map_or("", |name| &name.payment_id), Entry::FailedTransfer(reference)).await
+        self.propose(payment, &payout.payment_id, Entry::FailedTransfer(reference)).await
     }
 
-    async fn fail(&self, payment: &Payment, reference: String) -> Result<Verdict, Failure> {
-        let check = format!("stampede payment get {}", name_of(payment));
-        let (call, name) = (
-            Call::write("recording the failed transfer", check, "repeat the command"),
-            payment.name.clone().unwrap_or_default(),
-        );
-        let message = TransferRequest { gateway: name.gateway, payment_id: name.payment_id, reference };
+    async fn fail(&self, Payout { gateway, payment_id, .. }: &Payout, reference: String) -> Result<Verdict, Failure> {
+        let check = format!("stampede payment get {gateway}/{payment_id}");
+        let call = Call::write("recording the failed transfer", check, "repeat the command");
+        let message = TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
         let response = self.global.admins().send(&call, RefundServiceClient::fail_transfer, &message).await?;
         let transfer = response.failed.and_then(|failed| failed.transfer).unwrap_or_default();
         Ok(match response.receipt.is_some_and(|receipt| receipt.replayed) {

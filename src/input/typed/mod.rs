@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn references_that_differ_stay_apart_in_the_ledger() {
         assert_eq!(reference(" TRF-001_a.b "), Ok("TRF-001_a.b".to_owned()));
-        assert_eq!(reference("2912/FTSCY/WS95031").unwrap(), "2912-FTSCY-WS95031.@DIGEST@");
+        assert_eq!(reference("2912/FTSCY/WS95031").unwrap(), "2912-FTSCY-WS95031.2950a85f389b32c1");
         assert_eq!(reference("FT 26\u{a0} 001"), reference("FT 26 001"));
         let long = ["1", "2"].map(|end| format!("{}{end}", "7".repeat(70)));
         let texts = ["1-2-3", "1/2/3", "1 2 3", "1/2-3", "1\\2\\3", "/1/2/3", "1/2/3é", &long[0], &long[1]];

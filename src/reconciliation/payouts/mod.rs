@@ -9,19 +9,19 @@ mod step;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::path::Path;
 
 pub(crate) use self::status::Status;
 use self::status::{Doubts, STATUS};
 pub(crate) use self::step::Step;
-use super::statement::TIME;
+use super::statement::{TIME, time_of};
 use crate::domain::payment::key::link_of_key;
 use crate::domain::{Gateway, PaymentId};
 use crate::input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
 use crate::input::typed::time::Zone;
-use crate::input::typed::{self, Sign, dates};
+use crate::input::typed::{self, Sign};
 use crate::limits::PAYOUTS_MAX;
 
 const PAYMENT: Column = Column::new("payment", &["payment", "paymentid", "pembayaran", "idpembayaran"]);
@@ -48,6 +48,9 @@ const CURRENCY: Column = Column::new("currency", &["currency", "matauang"]);
 const LAYOUT: Layout =
     Layout { required: &[&[PAYMENT, PAYOUT_ID], &[AMOUNT], &[REFERENCE]], optional: &[STATUS, GATEWAY, CURRENCY, TIME] };
 
+/// Follows the locations of two rows.
+pub(crate) const UNCLEAR: &str = "refund the same payment: find out whether it was paid twice, or came back";
+
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Payout {
     pub(crate) location: Location,
@@ -61,11 +64,14 @@ pub(crate) struct Payout {
     pub(crate) status: Status,
     /// The number of the payout link that the row names.
     link: Option<u32>,
+    /// It is unbounded if the file has times and this one cannot be read.
     time: Option<Range<i64>>,
     /// The row with the opposite result of the same transfer.
     pub(crate) counterpart: Option<Location>,
     /// Another transfer for its payment succeeded.
     is_replaced: bool,
+    /// The number of transfers of this amount that succeeded for its payment, with this one.
+    alike: usize,
     /// Rows are recorded in ascending rounds: failures, and then each payment's transfers in turn.
     pub(crate) round: u32,
 }
@@ -76,12 +82,11 @@ impl Payout {
         matches!(self.status, Status::Paid) && self.counterpart.is_none()
     }
 
-    /// Compares their times, or else their places in the file.
-    fn is_before(&self, other: &Self) -> bool {
-        match self.time.as_ref().zip(other.time.as_ref()) {
-            Some((own, its)) if own.end <= its.start || its.end <= own.start => own.start < its.start,
-            _ => self.location < other.location,
-        }
+    /// Their times decide. Rows without times are taken to be oldest first, so then it depends on
+    /// whether this row `is_above` the other. `None` if they have times that do not tell.
+    fn is_before(&self, other: &Self, is_above: bool) -> Option<bool> {
+        let Some((own, its)) = self.time.as_ref().zip(other.time.as_ref()) else { return Some(is_above) };
+        (own.end <= its.start || its.end <= own.start).then_some(own.start < its.start)
     }
 }
 
@@ -105,15 +110,14 @@ pub(crate) fn read(file: &Path, mappings: &[Mapping], is_history: bool, notify: 
     if reader.assumes_paid {
         notify("the file has no status column, so every row counts as paid out");
     }
-    relate(&mut payouts);
-    for rows in by_payment(&payouts) {
-        let mut pairs = rows.iter().flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| (*a, *b)));
-        if let Some((a, b)) = pairs.find(|(a, b)| are_unclear(&payouts[*a], &payouts[*b], is_history)) {
-            let (first, second) = (payouts[a].location, payouts[b].location);
-            return Err(format!(
-                "{first} and {second} refund the same payment: find out whether it was paid twice, or came back"
-            ));
-        }
+    let unclear = relate(&mut payouts).err().or_else(|| {
+        by_payment(&payouts).into_iter().find_map(|rows| {
+            let mut pairs = rows.iter().flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| [*a, *b]));
+            pairs.find(|[a, b]| are_unclear(&payouts[*a], &payouts[*b], is_history))
+        })
+    });
+    if let Some([first, second]) = unclear.map(|rows| rows.map(|at| payouts[at].location)) {
+        return Err(format!("{first} and {second} {UNCLEAR}"));
     }
     Ok(payouts)
 }
@@ -129,22 +133,44 @@ fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
 }
 
 /// Nets each success against the failure of the same transfer. The rows may be of several files.
-pub(crate) fn relate(payouts: &mut [Payout]) {
+///
+/// # Errors
+/// The indexes of a failure and of a later success, which the bank may have sent again under its
+/// old reference.
+pub(crate) fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
     for rows in by_payment(payouts) {
         let mut results = HashMap::new();
         let has_result = |it: &Payout| it.status != Status::Pending && !it.reference.is_empty();
-        for it in rows.iter().map(|at| &payouts[*at]).filter(|it| has_result(it)) {
-            results.insert((it.reference.clone(), it.status.is_failure()), it.location);
+        for at in rows.iter().copied().filter(|at| has_result(&payouts[*at])) {
+            results.entry((payouts[at].reference.clone(), payouts[at].status.is_failure())).or_insert(at);
         }
         let mut arrived = 0;
-        for at in &rows {
-            let it = &mut payouts[*at];
-            it.counterpart = results.get(&(it.reference.clone(), !it.status.is_failure())).copied().filter(|_| has_result(it));
+        for at in rows.iter().copied() {
+            let (reference, is_failure) = (payouts[at].reference.clone(), payouts[at].status.is_failure());
+            let opposite = results.get(&(reference, !is_failure)).copied().filter(|_| has_result(&payouts[at]));
+            // A return follows a success, whereas a failure may also have preceded one.
+            let may_be_earlier = |paid: usize| {
+                payouts[at].is_before(&payouts[paid], at < paid).unwrap_or(at < paid || payouts[at].status == Status::Failed)
+            };
+            if let Some(paid) = opposite.filter(|paid| is_failure && may_be_earlier(*paid)) {
+                return Err([at.min(paid), at.max(paid)]);
+            }
+            payouts[at].counterpart = opposite.map(|other| payouts[other].location);
+            let it = &mut payouts[at];
             arrived += u32::from(it.has_arrived());
             it.round = if it.has_arrived() { arrived } else { 0 };
         }
-        rows.iter().for_each(|at| payouts[*at].is_replaced = arrived > 0 && !payouts[*at].has_arrived());
+        let mut by_amount = HashMap::<_, HashSet<String>>::new();
+        for it in rows.iter().map(|at| &payouts[*at]).filter(|it| it.has_arrived()) {
+            by_amount.entry(it.amount_idr).or_default().insert(it.reference.clone());
+        }
+        for at in rows {
+            let it = &mut payouts[at];
+            (it.is_replaced, it.alike) =
+                (arrived > 0 && !it.has_arrived(), by_amount.get(&it.amount_idr).map_or(1, HashSet::len));
+        }
     }
+    Ok(())
 }
 
 /// Whether two rows of one payment leave open if the buyer has the money exactly once.
@@ -155,11 +181,11 @@ fn are_unclear(a: &Payout, b: &Payout, is_history: bool) -> bool {
         (Status::Paid, Status::Paid) => {
             is_same || !is_history && paid.has_arrived() && other.has_arrived() && paid.amount_idr == other.amount_idr
         }
-        // The bank may have sent it again under its old reference.
-        (Status::Paid, Status::Failed | Status::Returned) if is_same => other.is_before(paid),
         // A bank may give the return a reference of its own, or none.
         (Status::Paid, status) if status == Status::Returned || status == Status::Failed && other.reference.is_empty() => {
-            paid.has_arrived() && other.counterpart.is_none() && paid.is_before(other)
+            paid.has_arrived()
+                && other.counterpart.is_none()
+                && paid.is_before(other, paid.location < other.location).unwrap_or(true)
         }
         _ => false,
     }
@@ -193,7 +219,7 @@ impl Reader {
         let reference = reference(table, column, status)?;
         let amount_idr =
             if status == Status::Paid { Some(self.paid_idr(table)?) } else { table.rupiah(AMOUNT).ok().map(|it| it.1) };
-        let time = dates::span(table.raw(TIME), Zone::Named(chrono_tz::UTC), None).ok();
+        let time = table.has(TIME).then(|| time_of(table, Zone::Named(chrono_tz::UTC), None).unwrap_or(0..i64::MAX));
         let (location, link, round) = (table.location(), link.map(|((_, link), _)| link), u32::from(status == Status::Paid));
         let (counterpart, is_replaced) = (None, false);
         Ok(Ok(Payout {
@@ -207,6 +233,7 @@ impl Reader {
             time,
             counterpart,
             is_replaced,
+            alike: 1,
             round,
         }))
     }
@@ -268,6 +295,9 @@ fn reference(table: &Table, column: Column, status: Status) -> Result<String, St
         Status::Paid if is_blank => Err(table.bad(column, "is empty, but the row counts as paid")),
         _ if is_blank => Ok(String::new()),
         Status::Pending => Ok(read().unwrap_or_default()),
+        Status::Paid => read(),
+        // A remark in its place cannot have settled anything, but a damaged number may have.
+        _ if !table.id(column)?.contains(|c: char| c.is_ascii_digit()) => Ok(read().unwrap_or_default()),
         _ => read(),
     }
 }

@@ -6,10 +6,16 @@ use crate::domain::payment::obstacle::Obstacle;
 use crate::input::table::{Cell, Column, Table, word};
 
 pub(super) const STATUS: Column = Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
+/// Only `refund list` and `refund claim` write it.
+const DUE_AT: Column = Column::new("due-at", &["dueat", "dueatms"]);
 
 const PAID: [&str; 10] =
     ["completed", "success", "successful", "succeeded", "paid", "settled", "berhasil", "sukses", "dibayar", "lunas"];
-const FAILED: [&str; 19] = [
+const FAILED: [&str; 23] = [
+    "fail",
+    "reject",
+    "decline",
+    "cancel",
     "failed",
     "failure",
     "unsuccessful",
@@ -30,7 +36,7 @@ const FAILED: [&str; 19] = [
     "kedaluwarsa",
     "kadaluarsa",
 ];
-const RETURNED: [&str; 6] = ["reversed", "reversal", "returned", "bounced", "retur", "diretur"];
+const RETURNED: [&str; 8] = ["return", "bounce", "reversed", "reversal", "returned", "bounced", "retur", "diretur"];
 /// Midtrans calls a payout processed once the bank has it, and Xendit a link claimed once the buyer
 /// has given an account. Neither has arrived.
 const PENDING: [&str; 22] = [
@@ -141,7 +147,7 @@ impl Doubts {
             return Ok(());
         }
         let (has_status, at) = (table.has(STATUS), table.location());
-        let cells = || table.other_cells(used).filter(|cell| !is_from_refund_list(cell));
+        let cells = || table.other_cells(used).filter(|cell| !(table.has(DUE_AT) && is_from_refund_list(cell)));
         let next = "name the column of the transfer's result with --column status=HEADING, or add one";
         if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {
             return Err(format!("{at} would count as paid, but column {} suggests otherwise: {next}", cell.index + 1));

@@ -32,6 +32,11 @@ impl Payout {
         self.has_arrived() && self.link.is_none()
     }
 
+    /// The same for a failure. A return may have a reference of its own, which only the payment shows.
+    pub(crate) const fn is_plain_failure(&self) -> bool {
+        self.link.is_none() && matches!((self.status, self.counterpart), (Status::Failed, _) | (Status::Returned, Some(_)))
+    }
+
     /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
     pub(crate) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
         let recorded = Recorded::of(payment);
@@ -47,7 +52,7 @@ impl Payout {
             (Status::Pending, _) => Step::Nothing,
             (Status::Paid, _) if self.counterpart.is_some() => Step::Nothing,
             (Status::Paid, Some(known)) => self.repeat(known),
-            (Status::Paid, None) => self.new_success(payment, &recorded, is_at_gateway),
+            (Status::Paid, None) => self.new_success(&recorded, is_at_gateway),
             (_, Some(known)) => match known.kind {
                 Kind::Refund | Kind::Chargeback | Kind::ByHand | Kind::Link => Step::Undo(known.reference.clone()),
                 Kind::Undone | Kind::Failed if known.amount_idr > 0 => Step::AlreadyUndone,
@@ -70,7 +75,7 @@ impl Payout {
         }
     }
 
-    fn new_success(&self, payment: &Payment, recorded: &Recorded, is_at_gateway: bool) -> Step {
+    fn new_success(&self, recorded: &Recorded, is_at_gateway: bool) -> Step {
         // A report may have the id of the link's transfer in place of the link's own.
         match (self.link, &recorded.link) {
             (Some(own), Some((latest, reference))) if own == *latest && !reference.is_empty() => {
@@ -82,11 +87,14 @@ impl Payout {
             }
             _ => {}
         }
-        let has = |kind| is_at_gateway && recorded.transfers_of(kind).any(|it| self.is_alike(it));
-        let is_due = payment.refund.as_ref().is_some_and(|it| it.settled.is_none() && self.amount_idr == Some(it.amount_idr));
+        let count = |kind| recorded.transfers_of(kind).filter(|it| is_at_gateway && self.is_alike(it)).count();
+        // Each refund in the ledger accounts for one row.
+        let may_be_second = recorded.due_idr > 0 || count(Kind::Refund) < self.alike;
         let next = "check it at the gateway, then remove the row or record it with `stampede payment reverse`";
-        match (has(Kind::Refund), has(Kind::Undone)) {
-            (true, _) if is_due => Step::Doubt(format!("it may be a refund that the ledger has, or a second one: {next}")),
+        match (count(Kind::Refund) > 0, count(Kind::Undone) > 0) {
+            (true, _) if may_be_second => {
+                Step::Doubt(format!("it may be a refund that the ledger has, or a second one: {next}"))
+            }
             (true, _) => Step::Recorded,
             (false, true) => Step::Doubt(format!("it may be the refund that the gateway has reversed: {next}")),
             (false, false) => Step::Pay(self.reference.clone()),

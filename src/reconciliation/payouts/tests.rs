@@ -97,8 +97,7 @@ fn only_a_final_success_counts_as_paid() {
             assert_eq!(statuses(&format!("payment,amount,reference,status\na/1,20000,r,{word}")), Ok(vec![status]), "{word}");
         }
     }
-    let unpaid =
-        "payment,amount,reference,Settlement Status,Status Transfer\na/1,-20000,r,PENDING,Sukses\na/2,,,,\na/3,n/a,-,,Gagal";
+    let unpaid = "payment,amount,reference,Settlement Status,Status Transfer\na/1,-20000,r,PENDING,Sukses\na/2,,,,\na/3,n/a,tidak ada,,Gagal";
     assert_eq!(statuses(unpaid), Ok(vec![Status::Paid, Status::Pending, Status::Failed]));
     let both = "payment,amount,reference,Settlement Status,Status\na/1,1,r,SETTLED,SUCCESS\na/2,1,s,,FAILED";
     assert_eq!(statuses(both), Ok(vec![Status::Paid, Status::Failed]));
@@ -112,6 +111,9 @@ fn failure_in_another_column_is_never_settled() {
         ("Keterangan", "Transfer ditolak bank"),
         ("Keterangan", "Rekening tidak ditemukan"),
         ("Remark", "in progress"),
+        ("Keterangan", "REJECT"),
+        ("Keterangan", "FAIL"),
+        ("State", "bounced"),
         ("Line Type", "TRANSACTION_REVERSAL"),
         ("Failure Code", "INVALID_DESTINATION"),
         ("Keterangan", "Berhasil\na/2,20000,s,Rekening dormant"),
@@ -123,7 +125,8 @@ fn failure_in_another_column_is_never_settled() {
     }
     assert!(parse("payment,amount,reference\na/1,-20000,r").unwrap_err().contains("may mean a return"));
     assert!(parse("payment,amount,reference,currency\na/1,20,r,USD").unwrap_err().contains("must be IDR"));
-    let listed = "payment,amount_idr,reason,state,obstacle,reference\na/1,20000,order_cancelled,bounced,transfer_failed,r";
+    let listed =
+        "payment,amount_idr,due_at,reason,state,obstacle,reference\na/1,20000,,order_cancelled,bounced,transfer_failed,r";
     assert_eq!(statuses(listed), Ok(vec![Status::Paid]));
 
     let file = saved(b"Berita,Nilai,reference,Keterangan\na/1,20000,r,GAGAL");
@@ -186,8 +189,32 @@ fn failures_are_recorded_before_the_transfer_that_replaces_them() {
     let newest_first = "a/1,9,r,returned,2026-11-04\na/1,9,r,success,2026-11-03";
     assert_eq!(rounds(newest_first, false), Ok(vec![0, 0]));
     assert!(rounds("a/1,9,r,success,2026-11-04\na/1,9,r,failed,2026-11-03", false).is_err(), "it was sent again");
+    for [paid, failed] in [["06/10/2026", "05/10/2026"], ["2026-11-03", "2026-11-03"], ["2026-11-03", ""]] {
+        assert!(rounds(&format!("a/1,9,r,success,{paid}\na/1,9,r,failed,{failed}"), false).is_err(), "{paid}, {failed}");
+    }
+    assert_eq!(rounds("a/1,9,r,success,2026-11-03\na/1,9,r,returned,2026-11-03", false), Ok(vec![0, 0]));
+    let by_clock = |paid| {
+        parse(&format!(
+            "payment,amount,reference,status,date,time\na/1,9,r,paid,2026-11-03,{paid}\na/1,9,r,failed,2026-11-03,12:00"
+        ))
+    };
+    assert!(by_clock("09:00").is_ok() && by_clock("15:00").is_err());
     assert_eq!(rounds("a/1,9,r,success\na/1,5,s,success", false), Ok(vec![1, 2]));
     assert_eq!(rounds("a/1,9,r,success\na/1,9,s,success", true), Ok(vec![1, 2]));
+}
+
+#[test]
+fn rows_of_several_files_net_out_only_if_the_failure_is_later() {
+    let related = |files: &[&str]| {
+        let mut all: Vec<_> = files
+            .iter()
+            .flat_map(|status| parse(&format!("payment,amount,reference,status\na/1,9,r,{status}")).unwrap())
+            .collect();
+        relate(&mut all).map(|()| all.iter().any(Payout::has_arrived))
+    };
+    assert_eq!(related(&["success", "returned", "success"]), Ok(false));
+    assert_eq!(related(&["success", "success"]), Ok(true));
+    assert_eq!(related(&["failed", "success"]), Err([0, 1]));
 }
 
 #[test]
@@ -198,7 +225,11 @@ fn refund_at_the_gateway_is_known_by_its_id_or_amount() {
     assert_eq!(steps(&["own-8,success"], &notified, false), [Step::Pay("own-8".into())]);
     assert_eq!(steps(&["77,failed"], &notified, true), [Step::Undo("rfd-77".into())]);
     assert_doubt(&steps(&["own-8,failed"], &notified, true), "--reference rfd-77");
-    assert_doubt(&steps(&["own-8,success"], &notified.clone().due(20_000), true), "or a second one");
+    assert_doubt(&steps(&["own-8,success"], &notified.clone().due(30_000), true), "or a second one");
+    let two = saved(b"payment,amount,reference\nxendit/1,20000,rfd-77\nxendit/1,20000,rfd-78");
+    let two: Vec<_> = read(two.path(), &[], true, |_| {}).unwrap().iter().map(|it| it.step(&notified, true)).collect();
+    assert_eq!(two[0], Step::Recorded);
+    assert_doubt(&two[1..], "or a second one");
     assert_doubt(&steps(&["own-8,success"], &notified.undone().due(20_000), true), "has reversed");
 }
 

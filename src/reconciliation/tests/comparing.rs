@@ -123,6 +123,27 @@ fn second_transaction_of_an_order_id_is_new_money() {
 }
 
 #[test]
+fn rows_without_an_id_repeat_each_other_only_at_the_same_time_of_day() {
+    let (paid, later) = ("@,Payment,20000,Settlement,", "2026-11-03 10:20:00,@,Payment,20000,Settlement,");
+    check(MIDTRANS, &[paid, paid], &[ours()], &["matches"]);
+    check(MIDTRANS, &[paid, later], &[ours()], &["matches", "DuplicateId"]);
+    let refund = "2026-11-03,@,Refund,-5000,Success,t";
+    check(MIDTRANS, &[refund, refund], &[ours().refunded("a", 5_000)], &["ReversalTooSmall"]);
+    check(MIDTRANS, &[refund, refund], &[ours().refunded("a", 10_000)], &[]);
+}
+
+#[test]
+fn refund_under_a_shared_order_id_is_that_of_the_duplicate() {
+    let (first, second) = (|| ours().alias(&long("T1")), || paid(&long("midtrans/T2")));
+    let with = |refund| ["@,Payment,20000,Settlement,T1", "@,Payment,20000,Settlement,T2", refund];
+    for refund in ["@,Refund,-20000,Success,", "@,Refund,-20000,Success,R1"] {
+        check(MIDTRANS, &with(refund), &[first(), second().refunded("r", 20_000)], &["matches", "matches"]);
+        let lost = comparisons(MIDTRANS, &with(refund), &[first(), second().due(20_000)], 2).pop().unwrap();
+        assert!(short(&lost.next.unwrap()).contains("payment reverse midtrans/T2 "));
+    }
+}
+
+#[test]
 fn method_is_recorded_from_level_two_on() {
     let method = |header, row, level| comparisons(header, &[row], &[], level).remove(0).request.unwrap().method;
     assert_eq!(
@@ -235,6 +256,8 @@ fn xendit_refund_finds_its_payment_by_its_id_or_key() {
     let bounce = "stampede refund bounce xendit/ewc_P1 --reference rfd-R1";
     check_next(TRANSACTIONS, &["own-7,REFUND,20000,FAILED,R1,"], refunded(), "RefundFailed", bounce);
     check(TRANSACTIONS, &["own-7,REFUND,20000,FAILED,R1,"], &[refunded().undone()], &[]);
+    let other = ["@,REFUND,20000,TRANSACTION,DEBIT,R2,", "@,REFUND,20000,TRANSACTION_REVERSAL,CREDIT,R1,"];
+    check(BALANCE, &other, &[refunded().undone()], &["ReversalNotRecorded"]);
     // An attempt that failed before the one that paid.
     check(TRANSACTIONS, &["@,REFUND,20000,FAILED,R2,", "@,REFUND,20000,SUCCESS,R1,"], &[refunded()], &[]);
     check(TRANSACTIONS, &["2026-11-02 09:00:00,@,REFUND,20000,FAILED,R2,"], &[refunded()], &[]);

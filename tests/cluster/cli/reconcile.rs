@@ -78,6 +78,7 @@ fn lost_notifications_are_found_and_recorded_once() {
     for (saved, flags, code, cause) in [
         (&resaved, "--apply --yes", 2, "row 4, column 1 (datetime) has an ambiguous day and month"),
         (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (transactionstatus)"),
+        (&clean.replace("Date & time", "Dibuat"), "--apply --yes", 2, "name it with --column time=HEADING"),
         (&clean.replace(&lost, "").replace("-2,", ","), "--apply --yes", 2, "row 3, column 2 (orderid) is empty"),
         (&clean, "--apply", 5, "add --yes"),
     ] {
@@ -180,6 +181,33 @@ fn xendit_row_is_recorded_so_that_its_notification_is_a_repeat() {
     }
     assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![3, 0, 0, 0, 0]));
     assert_eq!(cluster.json(None, &["refund", "list"]), json!([]));
+}
+
+#[test]
+fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
+    const TRANSACTION: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c00";
+    let (cluster, [order]) = start();
+    let statement = |statuses: &[&str]| {
+        let row = |(number, status)| format!("\n2024-09-02,{order},QRIS,20000,{status},{TRANSACTION}{number}");
+        format!("Dibuat,Order ID,Channel,Amount,Status,Transaction ID{}", (1..).zip(statuses).map(row).collect::<String>())
+    };
+    let run = |statuses: &[&str], flags| {
+        reconcile(&cluster, "midtrans", statement(statuses), &format!("--column time=Dibuat {flags}"))
+    };
+    assert_eq!(counts(&run(&["Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
+    let (first, second) = (format!("midtrans/{order}"), format!("midtrans/{TRANSACTION}2"));
+    cluster.json(None, &["payment", "reverse", &first, "--kind", "chargeback", "--reference", "d-1", "--yes"]);
+
+    assert_eq!(counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
+    assert_eq!(counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")), (0, vec![1, 0, 0, 0, 0]));
+    let due = cluster.json(None, &["refund", "list"]);
+    assert_eq!((due.as_array().unwrap().len(), &due[0]["payment"], &due[0]["method"]), (1, &json!(second), &json!("qris")));
+
+    let won: Value = serde_json::from_slice(&run(&["Settlement", "Settlement"], "").stdout).unwrap();
+    let (_, command) = won[0]["next"].as_str().unwrap().split_once("stampede ").unwrap();
+    cluster.json(None, &command.split(' ').chain(["--yes"]).collect::<Vec<_>>());
+    assert_eq!(counts(&run(&["Settlement", "Settlement"], "--summary")), (0, vec![2, 0, 0, 0, 0]));
+    assert_eq!(cluster.json(None, &["refund", "list"]).as_array().unwrap().len(), 2);
 }
 
 #[test]

@@ -124,7 +124,15 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
         all.extend(payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}")).map_err(unusable)?);
         origins.resize(all.len(), Origin { file, is_at_gateway });
     }
-    payouts::relate(&mut all);
+    payouts::relate(&mut all).map_err(|rows| {
+        let [first, second] = rows.map(|at| format!("{} of {}", all[at].location, origins[at].file.display()));
+        let message = format!("{first} and {second} {}", payouts::UNCLEAR);
+        Failure::new(
+            Code::Usage,
+            message,
+            "nothing was changed; give the oldest file first, and each transfer its own reference",
+        )
+    })?;
     Ok((all, origins))
 }
 

@@ -129,3 +129,28 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     assert_eq!(column(&new.json(None, &["refund", "list"]), "order_id"), json!([abandoned]));
     assert_sound(&new);
 }
+
+#[test]
+fn bounce_that_the_lost_history_recorded_is_recorded_again() {
+    let old = one_node();
+    let [repaid, bounced, netted] = [(); 3].map(|()| voided(&old));
+    old.json(None, &settle(&repaid, "T-1"));
+    old.json(None, &settle(&bounced, "T-2"));
+    let folder = backed_up(&old);
+    let new = restored(old, &folder, &FLOOR);
+
+    let rows = [
+        (&repaid, "T-1,success"),
+        (&repaid, "T-1,returned"),
+        (&repaid, "T-3,success"),
+        (&bounced, "T-2,returned"),
+        (&netted, "T-4,success"),
+    ]
+    .map(|(payment, rest)| format!("{payment},7500,{rest}"));
+    let returns = save(&new, "returns.csv", &format!("payment,amount,reference,status\n{netted},7500,T-4,returned"));
+    let outcomes = |undone, paid| json!(["not_paid_out", undone, paid, undone, "not_paid_out", "not_paid_out"]);
+    assert_eq!(finish(&new, &rows, &["--payouts", &returns, "--dry-run"]), (0, outcomes("would_record", "would_record")));
+    assert_eq!(finish(&new, &rows, &["--payouts", &returns]), (0, outcomes("bounced", "settled")));
+    assert_eq!(column(&new.json(None, &["refund", "list"]), "payment"), json!([netted, bounced]));
+    assert_sound(&new);
+}
