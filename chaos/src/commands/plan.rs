@@ -46,9 +46,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
             "           these are upper limits: the run first measures the cluster's capacity, and sends {share} of it"
         )?;
     }
-    if let Some(refunds) = &scenario.refunds {
-        writeln!(text, "           the nodes pay at least {} refunds through the tool's provider", refunds.at_least)?;
-    }
+    scenario.refunds.map_or(Ok(()), |it| writeln!(text, "           the nodes pay at least {} refunds", it.at_least))?;
     if traffic.uses_rest() {
         writeln!(text, "           {} of the unary calls go through REST", traffic.shares.through_rest)?;
     }

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::incidents::Reversal;
-use super::refunds::Method;
+use super::method::Method;
 use crate::client::{Gateway, Transport};
 use crate::history::{OrderId, PaymentDetails, PaymentName, Request};
 use crate::model::order_text;

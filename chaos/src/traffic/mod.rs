@@ -13,6 +13,7 @@ pub mod charge;
 pub mod clerk;
 pub mod gauges;
 pub mod incidents;
+mod method;
 pub mod operator;
 pub mod plan;
 pub(crate) mod prefill;

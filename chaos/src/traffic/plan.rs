@@ -7,7 +7,8 @@ use rand_chacha::ChaCha8Rng;
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use super::incidents::{Incident, draw_incidents};
-use super::refunds::make_refundable;
+use super::method::METHODS;
+use crate::client::Gateway;
 use crate::history::{Digest, OrderId, Request, SeriesCode, Text};
 use crate::limits;
 use crate::scenario::arrivals::draw;
@@ -137,6 +138,18 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
         make_refundable(&mut buyer, &mut rng);
     }
     buyer
+}
+
+/// Gives a buyer's charges a method, and the ids that the refund APIs take.
+fn make_refundable(buyer: &mut Buyer, rng: &mut ChaCha8Rng) {
+    for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
+        charge.method = Some(&METHODS[rng.random_range(0..METHODS.len())]);
+        if charge.is_of(Gateway::Midtrans) {
+            charge.has_second_id = true;
+        } else {
+            charge.payment.payment_id = charge.payment.payment_id.replacen("p-", "py-", 1).into();
+        }
+    }
 }
 
 /// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they

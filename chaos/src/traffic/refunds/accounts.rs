@@ -1,51 +1,15 @@
-//! What the provider knows of each charge and of the transfers to its buyer.
+//! The provider's record of each charge and of the transfers to its buyer.
 
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
-use rand::{RngExt, SeedableRng};
+use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-use crate::client::Gateway;
 use crate::history::{OrderId, PaymentName, Text};
 use crate::traffic::charge::Charge;
-use crate::traffic::plan::Buyer;
+use crate::traffic::method::Method;
 use crate::util::hash::Map;
-
-/// A payment method, with its names in the ledger and at each gateway.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Method {
-    pub(in crate::traffic) name: &'static str,
-    pub(super) at_midtrans: &'static str,
-    pub(super) at_xendit: &'static str,
-}
-
-pub(super) const VIRTUAL_ACCOUNT: Method =
-    Method { name: "virtual_account", at_midtrans: "bank_transfer", at_xendit: "BCA_VIRTUAL_ACCOUNT" };
-pub(super) const SHOPEEPAY: Method = Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
-pub(super) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
-
-/// Each is as likely as the others.
-const METHODS: [Method; 6] = [
-    VIRTUAL_ACCOUNT,
-    SHOPEEPAY,
-    QRIS,
-    Method { name: "gopay", at_midtrans: "gopay", at_xendit: "GOPAY" },
-    Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" },
-    Method { name: "card", at_midtrans: "credit_card", at_xendit: "CARDS" },
-];
-
-/// Gives a buyer's charges a method, and the ids that the refund APIs take.
-pub(in crate::traffic) fn make_refundable(buyer: &mut Buyer, rng: &mut ChaCha8Rng) {
-    for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
-        charge.method = Some(&METHODS[rng.random_range(0..METHODS.len())]);
-        if charge.is_of(Gateway::Midtrans) {
-            charge.has_second_id = true;
-        } else {
-            charge.payment.payment_id = charge.payment.payment_id.replacen("p-", "py-", 1).into();
-        }
-    }
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {

@@ -94,7 +94,7 @@ impl RefundProvider {
             ("POST", ["v3", "refunds"]) => {
                 find(text("payment_id"), Gateway::Xendit).map(|it| instruct(it, "reference_id", false, xendit::refunded))
             }
-            // A link goes to whoever has the address, whatever its key says.
+            // A link goes to the buyer with that address, whatever its key says.
             ("POST", ["payouts"]) => {
                 let buyer = text("email").split_once('@').and_then(|(id, _)| self.accounts().find(id));
                 buyer.map(|it| instruct(it, "external_id", true, xendit::linked))

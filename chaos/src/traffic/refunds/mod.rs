@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
 
-pub(super) use self::accounts::{Accounts, Method, make_refundable};
+pub(super) use self::accounts::Accounts;
 use self::notify::Notifier;
 use self::portal::Portal;
 use super::Workload;
@@ -45,7 +45,7 @@ pub(crate) struct RefundProvider {
     notifier: Notifier,
     portal: Portal,
     tasks: TaskGroup,
-    /// Slow requests, transfers and notifications that are under way.
+    /// Slow requests, transfers and notifications that are in flight.
     unfinished: AtomicU32,
     /// Transfers that were paid, including those that came back.
     paid: AtomicU32,
@@ -88,7 +88,7 @@ impl RefundProvider {
         Ok(Some(provider))
     }
 
-    /// Waits until every refund is paid and nothing is under way, or until none has been paid for
+    /// Waits until every refund is paid and nothing is in flight, or until none has been paid for
     /// `refunds.stall_max`. V30 reports a refund that is left.
     ///
     /// # Errors

@@ -8,11 +8,12 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::RefundProvider;
-use super::accounts::{Account, SHOPEEPAY, SharedAccount, Stage, Transfer, VIRTUAL_ACCOUNT};
+use super::accounts::{Account, SharedAccount, Stage, Transfer};
 use crate::client::Gateway;
 use crate::history::{ProviderStep, ReversalKind, Text};
 use crate::scenario::arrivals::draw;
 use crate::scenario::{Mishap, Span};
+use crate::traffic::method::{SHOPEEPAY, VIRTUAL_ACCOUNT};
 
 /// A node's request for a refund or a payout link.
 #[derive(Clone)]

@@ -1,4 +1,4 @@
-//! What a final scan says about the money that each payment's buyer is owed and has got back.
+//! The money that each payment's buyer is owed and has got back, according to a final scan.
 
 use std::io;
 use std::path::Path;

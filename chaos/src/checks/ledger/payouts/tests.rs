@@ -220,11 +220,11 @@ fn restored_cluster_must_find_what_the_lost_history_paid() {
         run.restore();
         run.ledger.insert("api", (Payment::default(), refund(None)));
     });
-    let (_, told) = checked(|run| {
+    let (_, notified) = checked(|run| {
         run.restore();
         run.books.push(("api", OWED_IDR, ProviderStep::TransferNotified { reference: "a".into() }));
     });
-    assert!(!told.counts.contains_key("lost_and_looked_up"), "{told:?}");
+    assert!(!notified.counts.contains_key("lost_and_looked_up"), "{notified:?}");
 }
 
 #[test]

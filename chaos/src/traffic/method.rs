@@ -1,0 +1,24 @@
+//! The payment methods of a scenario with refunds.
+
+/// A payment method, with its names in the ledger and at each gateway.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Method {
+    pub(super) name: &'static str,
+    pub(super) at_midtrans: &'static str,
+    pub(super) at_xendit: &'static str,
+}
+
+pub(super) const VIRTUAL_ACCOUNT: Method =
+    Method { name: "virtual_account", at_midtrans: "bank_transfer", at_xendit: "BCA_VIRTUAL_ACCOUNT" };
+pub(super) const SHOPEEPAY: Method = Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
+pub(super) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
+
+/// Each is as likely as the others.
+pub(super) const METHODS: [Method; 6] = [
+    VIRTUAL_ACCOUNT,
+    SHOPEEPAY,
+    QRIS,
+    Method { name: "gopay", at_midtrans: "gopay", at_xendit: "GOPAY" },
+    Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" },
+    Method { name: "card", at_midtrans: "credit_card", at_xendit: "CARDS" },
+];
