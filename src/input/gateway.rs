@@ -1,6 +1,7 @@
-//! Payment gateways, and the order ids in their notifications and statements.
+//! Payment gateways, and the order ids and methods in their notifications and statements.
 
 use crate::domain::OrderId;
+use crate::domain::payment::method::PaymentMethod;
 
 pub(crate) const UUID_CHARS: usize = 36;
 
@@ -48,4 +49,90 @@ pub(crate) fn parse_extended_order(id: &str) -> Option<OrderId> {
 /// Returns whether the id is a UUIDv8, the version reserved for payments of other systems' orders.
 pub(crate) fn is_reserved_order_id(order: OrderId) -> bool {
     uuid::Uuid::from_bytes(*order.as_bytes()).get_version_num() == 8
+}
+
+/// Returns the method that Midtrans' `payment_type` names.
+pub(crate) fn midtrans_method(payment_type: &str) -> Option<PaymentMethod> {
+    method_of(&[payment_type])
+}
+
+/// Returns the method that a Xendit payment's words name: its type of method, if it has one, and
+/// then its channel. The type comes first, because the channel of a QR code may be a wallet.
+pub(crate) fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
+    method_of(words)
+}
+
+/// The first known word decides. The two gateways give no word different meanings.
+fn method_of(words: &[&str]) -> Option<PaymentMethod> {
+    let known = |word: &&str| {
+        let word = word.to_ascii_lowercase().replace(' ', "_");
+        Some(match word.trim_start_matches("id_").trim_start_matches("cstore_").trim_end_matches("_payment") {
+            "bank_transfer" | "echannel" | "permata" | "mandiri_bill" | "va" => PaymentMethod::VirtualAccount,
+            account if account.ends_with("virtual_account") => PaymentMethod::VirtualAccount,
+            "cstore" | "retail_outlet" | "over_the_counter" | "alfamart" | "indomaret" => PaymentMethod::RetailOutlet,
+            "qr_code" => PaymentMethod::Qris,
+            "credit_card" | "cards" => PaymentMethod::Card,
+            name => PaymentMethod::named(name)?,
+        })
+    };
+    words.iter().find_map(known).or(words.iter().any(|word| !word.is_empty()).then_some(PaymentMethod::Other))
+}
+
+/// Service of Bank Indonesia's SNAP standard by which Midtrans notifies a merchant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SnapService {
+    Debit,
+    Qris,
+    VirtualAccount,
+}
+
+impl SnapService {
+    pub(crate) const SIGNATURE_HEADER: &str = "x-signature";
+    /// Virtual accounts have the standard's path, and the one in the examples for Midtrans' SDKs.
+    pub(crate) const PATHS: [(&str, Self); 4] = [
+        ("/v1.0/debit/notify", Self::Debit),
+        ("/v1.0/qr/qr-mpm-notify", Self::Qris),
+        ("/v1.0/transfer-va/payment", Self::VirtualAccount),
+        ("/v1.0/transfer-va/notify", Self::VirtualAccount),
+    ];
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_of_each_gateway_name_their_method() {
+        for (word, method) in [
+            ("bank_transfer", "virtual_account"),
+            ("echannel", "virtual_account"),
+            ("cstore", "retail_outlet"),
+            ("cstore_indomaret", "retail_outlet"),
+            ("Credit Card", "card"),
+            ("qris", "qris"),
+            ("gopay", "gopay"),
+            ("shopeepay", "shopeepay"),
+            ("credit_card", "card"),
+            ("akulaku", "akulaku"),
+            ("cimb_clicks", "other"),
+        ] {
+            assert_eq!(midtrans_method(word).map(PaymentMethod::name), Some(method), "{word}");
+        }
+        for (words, method) in [
+            (&["BCA_VIRTUAL_ACCOUNT"][..], "virtual_account"),
+            (&["BANK_TRANSFER", "BNI"], "virtual_account"),
+            (&["OVER_THE_COUNTER"], "retail_outlet"),
+            (&["INDOMARET"], "retail_outlet"),
+            (&["QR_CODE", "ID_DANA"], "qris"),
+            (&["EWALLET", "ID_DANA"], "dana"),
+            (&["ID_LINKAJA"], "linkaja"),
+            (&["PAYLATER", "KREDIVO"], "kredivo"),
+            (&["VA_PAYMENT"], "virtual_account"),
+            (&["CARDS"], "card"),
+            (&["DIRECT_DEBIT", "DD_BRI"], "other"),
+        ] {
+            assert_eq!(xendit_method(words).map(PaymentMethod::name), Some(method), "{words:?}");
+        }
+        assert_eq!((midtrans_method(""), xendit_method(&[])), (None, None));
+    }
 }

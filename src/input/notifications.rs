@@ -8,6 +8,7 @@ use hyper::http::uri::PathAndQuery;
 use serde_json::{Deserializer, Value};
 
 use crate::input;
+use crate::input::gateway::{SnapService, Source};
 use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_NOTIFICATION_BYTES_MAX};
 
 /// Headers that describe the original connection rather than the notification.
@@ -58,13 +59,27 @@ fn notification(line: usize, saved: Value) -> Result<Notification, &'static str>
         gateway.len() <= GATEWAY_CHARS_MAX && gateway.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     let path =
         format!("/v1/webhooks/{gateway}").parse().ok().filter(|_| is_name).ok_or("its gateway is not a name such as xendit")?;
+    let headers = headers(&saved["headers"])?;
+    let snap_path = snap_path(&gateway, &saved, &headers)?;
     let body = match saved.get("body") {
         Some(Value::String(body)) => body.clone(),
-        // Neither gateway signs the body's bytes, so a parsed one is as good.
+        Some(Value::Object(_)) if snap_path.is_some() => return Err("its body is signed, so it must be the original string"),
+        // Only SNAP signs the body's bytes, so otherwise a parsed one is as good.
         Some(parsed @ Value::Object(_)) => parsed.to_string(),
         _ => return Err("its body is missing, or is neither a string nor an object"),
     };
-    Ok(Notification { line, gateway, path, headers: headers(&saved["headers"])?, body: body.into() })
+    Ok(Notification { line, gateway, path: snap_path.unwrap_or(path), headers, body: body.into() })
+}
+
+/// Returns the path of a SNAP notification, which its signature covers. Any other path is ignored.
+fn snap_path(gateway: &str, saved: &Value, headers: &HeaderMap) -> Result<Option<PathAndQuery>, &'static str> {
+    if gateway != Source::Midtrans.name() || !headers.contains_key(SnapService::SIGNATURE_HEADER) {
+        return Ok(None);
+    }
+    let given = saved.get("path").and_then(Value::as_str).map(input::trim);
+    let known = SnapService::PATHS.into_iter().find(|(path, _)| Some(*path) == given);
+    let (path, _) = known.ok_or("it has X-SIGNATURE, so its path must be that of SNAP, such as /v1.0/debit/notify")?;
+    Ok(Some(PathAndQuery::from_static(path)))
 }
 
 fn headers(saved: &Value) -> Result<HeaderMap, &'static str> {
@@ -144,11 +159,33 @@ mod tests {
         }
     }
 
+    fn snap() -> Value {
+        json!({"gateway": "midtrans", "path": "/v1.0/debit/notify", "headers": {"X-SIGNATURE": "c2ln"}, "body": r#"{"b":1, "a":2}"#})
+    }
+
+    #[test]
+    fn snap_notification_keeps_its_path_and_its_bytes() {
+        let with = |key: &str, value: Value| {
+            let mut saved = snap();
+            saved[key] = value;
+            parse(&saved.to_string())
+        };
+        let read = parse(&snap().to_string()).unwrap().remove(0);
+        assert_eq!((read.path.as_str(), &read.body[..]), ("/v1.0/debit/notify", &br#"{"b":1, "a":2}"#[..]));
+        assert_eq!(with("headers", json!({})).unwrap()[0].path, "/v1/webhooks/midtrans");
+        assert!(with("body", json!({"b": 1})).unwrap_err().1.contains("original string"));
+        for path in [Value::Null, json!("/v1/webhooks/xendit")] {
+            assert!(with("path", path).unwrap_err().1.contains("/v1.0/debit/notify"));
+        }
+    }
+
     #[test]
     fn fuzz_replay_files() {
         let logged = json!({"gateway": " Midtrans", "body": {"amount": 2e4}, "headers": {"A": [TOKEN], "Host": 3, "b": null}});
-        let seeds =
-            [format!("{}\r\n\u{feff}{}", saved(), json!(saved().to_string())), format!("{:#}", json!([logged, saved()]))];
+        let seeds = [
+            format!("{}\r\n\u{feff}{}", saved(), json!(saved().to_string())),
+            format!("{:#}", json!([logged, saved(), snap()])),
+        ];
         fuzz::run(&seeds.map(String::into_bytes), |input| {
             let text = String::from_utf8_lossy(input);
             let lines = 1..=text.matches('\n').count() + 1;
@@ -159,11 +196,13 @@ mod tests {
             });
             for read in notifications {
                 assert!(lines.contains(&read.line));
-                assert_eq!(read.path.path().strip_prefix("/v1/webhooks/"), Some(read.gateway.as_str()));
+                let is_snap = SnapService::PATHS.iter().any(|(path, _)| read.path == *path);
+                assert!(is_snap || read.path.path().strip_prefix("/v1/webhooks/") == Some(read.gateway.as_str()));
                 assert!(!CONNECTION_HEADERS.iter().any(|name| read.headers.contains_key(name)));
                 let text = |bytes| str::from_utf8(bytes).unwrap();
                 let headers: Value = read.headers.iter().map(|(name, value)| (name.as_str(), text(value.as_bytes()))).collect();
-                let again = json!({"gateway": read.gateway, "headers": headers, "body": text(&read.body)});
+                let again =
+                    json!({"gateway": read.gateway, "path": read.path.as_str(), "headers": headers, "body": text(&read.body)});
                 assert_eq!(parse(&again.to_string()), Ok(vec![Notification { line: 1, ..read }]));
             }
         });

@@ -1,18 +1,19 @@
-//! HTTP server of the webhook port: `POST /v1/webhooks/midtrans` and `/v1/webhooks/xendit`.
+//! HTTP server of the webhook port: `POST /v1/webhooks/midtrans` and `/v1/webhooks/xendit`, and the
+//! paths of Midtrans' SNAP notifications.
 //!
 //! A request goes through these steps: check its size, read the raw bytes, authenticate them, parse
 //! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
-//! with 2xx. Gateways resend a notification until they see a 2xx, and give up on a silent server.
+//! with 2xx. Gateways resend a notification a few times, and give up on a silent server.
 //! So anything that prevents recording the payment yields a 503 within
 //! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], plus the wait for Midtrans' status, and a duplicate yields
 //! a 200 without a second effect.
 //!
 //! | status | `outcome` | meaning |
 //! |---|---|---|
-//! | 200 | `recorded`, `refund_due` | the payment is in the ledger: stamps were issued, or a refund is due |
-//! | 200 | `replayed` | the payment was already in the ledger |
+//! | 200 | `recorded`, `refund_due` | a payment, a dispute or a failed transfer is in the ledger, and no refund or one fell due |
+//! | 200 | `replayed` | it was already in the ledger |
 //! | 200 | `ignored` | authentic, but a test, or an unpaid or pending charge that is not in the ledger |
-//! | 200 | `reversed` | the gateway took money back: recorded if there is a `reversal`, else it needs review |
+//! | 200 | `reversed` | the gateway took money back, which is recorded if there is a `reversal`, or it disagrees with the ledger and needs review |
 //! | 400 | `malformed` | not a valid notification, from any sender: `message` names the field |
 //! | 400 | `unusable` | authentic, but the ledger cannot accept it: money may have arrived, needs review |
 //! | 401 | `forged` | not signed for this merchant |
@@ -28,11 +29,12 @@
 //! that needs review.
 //!
 //! Gateways retry after any response other than 2xx. Xendit retries six times within a day,
-//! whatever the status. Midtrans retries a few times, and less often after a 400 than after a 422.
+//! whatever the status, but not after a timeout. Midtrans retries four times within about two hours
+//! after a 503, and less often after other statuses.
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -44,33 +46,35 @@ use bytes::Bytes;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::confirm::{left, unavailable};
+use super::confirm::{Handled, unavailable, unknown};
+use super::deadline::Deadline;
+use super::midtrans::snap;
+use super::refunds::Refunder;
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secret, Secrets,
-    SharedSecrets, Source, WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, MidtransSettings, OTHER_GATEWAY, Outcome, Received, Rejected, ReportedStatus, Secret, Secrets, SharedSecrets,
+    SharedSnapKeys, Source, WebhookMetrics, connections, midtrans, xendit,
 };
-use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, DrillId, FeatureLevel, Refusal, Role, Rupiah};
+use crate::domain::{DrillId, Rupiah};
+use crate::input::gateway::SnapService;
 use crate::limits;
-use crate::planted::Bug;
 use crate::transport::connection::listener::Listener;
 use crate::transport::drill_ledger;
-use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::methods::CallKind;
-use crate::transport::wire;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_gateways_http::*;
 
-pub(super) struct WebhookServer<N> {
-    pub(super) handler: Handler<N>,
-    pub(super) secrets: SharedSecrets,
-    pub(super) midtrans: MidtransSettings,
-    pub(super) metrics: Arc<WebhookMetrics>,
+pub(crate) struct WebhookServer<N> {
+    pub(crate) handler: Handler<N>,
+    pub(crate) secrets: SharedSecrets,
+    pub(crate) snap_keys: SharedSnapKeys,
+    pub(crate) midtrans: MidtransSettings,
+    /// Checks a notified payout link at Xendit.
+    pub(crate) links: Option<Arc<Refunder<N>>>,
+    pub(crate) metrics: Arc<WebhookMetrics>,
 }
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
@@ -83,17 +87,26 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let (counted, mut bounds) = (Arc::clone(&metrics), connections::LIMITS);
-    if midtrans.status.is_some() {
+    let snap_keys = SharedSnapKeys::default();
+    serve(listener, WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics }, stop).await;
+}
+
+/// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
+pub(crate) async fn serve<N: LedgerNode>(listener: impl Into<Listener>, server: WebhookServer<N>, stop: watch::Receiver<bool>) {
+    let (counted, mut bounds) = (Arc::clone(&server.metrics), connections::LIMITS);
+    if server.midtrans.status.is_some() || server.links.is_some() {
         bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
     }
-    let server = Arc::new(WebhookServer { handler, secrets, midtrans, metrics });
-    let router = Router::new()
+    let mut router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
-        .route("/v1/webhooks/drill/{drill}/{gateway}", post(drill_webhook::<N>))
-        .fallback(unknown_path::<N>)
-        .with_state(Arc::clone(&server));
+        .route("/v1/webhooks/drill/{drill}/{gateway}", post(drill_webhook::<N>));
+    for (path, service) in SnapService::PATHS {
+        let webhook = move |State(port), headers: HeaderMap, body: Body| snap_webhook::<N>(port, path, service, headers, body);
+        router = router.route(path, post(webhook));
+    }
+    let server = Arc::new(server);
+    let router = router.fallback(unknown_path::<N>).with_state(Arc::clone(&server));
     tokio::select! {
         () = connections::serve(listener, router, bounds, counted, stop) => {}
         () = server.poll() => {}
@@ -103,20 +116,42 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
 async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.midtrans.is_empty() {
-        return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file");
+        return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file").into_http();
     }
-    let read = |body: &Bytes, foreign: &ForeignIds| midtrans::read(body, &secrets.midtrans, foreign);
-    port.handle(Source::Midtrans, body, read).await
+    let read = |body: &Bytes, foreign: &ForeignIds| midtrans::read(body, &secrets.midtrans, foreign).map(Received::from);
+    port.handle(Source::Midtrans, body, read).await.into_http()
+}
+
+async fn snap_webhook<N: LedgerNode>(
+    port: Arc<WebhookServer<N>>,
+    path: &'static str,
+    service: SnapService,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let (keys, mut signed) = (port.snap_keys.load_full(), Vec::new());
+    let read = |body: &Bytes, foreign: &ForeignIds| {
+        signed = snap::authenticate(path, &headers, body, &keys)?;
+        snap::read(service, &signed, foreign).map(Received::from)
+    };
+    let response = if keys.is_empty() {
+        port.not_configured(Source::Midtrans, "gateways.midtrans_snap_key_file")
+    } else {
+        port.handle(Source::Midtrans, body, read).await
+    };
+    let now = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()));
+    let response = response.into_http_with(|status| snap::response_members(service, status, &signed));
+    ([(snap::TIMESTAMP_HEADER, now.to_string())], response).into_response()
 }
 
 async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, headers: HeaderMap, body: Body) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.xendit.is_empty() {
-        return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file");
+        return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file").into_http();
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
-    let read = |body: &Bytes, foreign: &ForeignIds| xendit::read(token, body, &secrets.xendit, foreign);
-    port.handle(Source::Xendit, body, read).await
+    let read = |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
+    port.handle(Source::Xendit, body, read).await.into_http()
 }
 
 /// Handles a notification for a drill's ledger, which has its own secret and counts in no metric.
@@ -138,6 +173,8 @@ async fn drill_webhook<N: LedgerNode>(
             unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT),
             polling: None,
         },
+        snap_keys: SharedSnapKeys::default(),
+        links: None,
         metrics: Arc::default(),
     }));
     match source {
@@ -163,117 +200,52 @@ impl<N: LedgerNode> WebhookServer<N> {
         &self,
         source: Source,
         body: Body,
-        read: impl Fn(&Bytes, &ForeignIds) -> Result<Notification, Rejected>,
-    ) -> Response {
-        let deadline = Instant::now() + limits::WEBHOOK_RESPONSE_TIMEOUT;
-        let key = self.handler.presumed_original_key();
-        let response = match receive(body, deadline, |body| read(body, &ForeignIds::of(key))).await {
-            Ok(mut notification) => {
-                let (Ok(response) | Err(response)) = self.process(&mut notification, key, deadline).await;
-                response.about(notification.about)
+        read: impl FnOnce(&Bytes, &ForeignIds) -> Result<Received, Rejected>,
+    ) -> WebhookResponse {
+        let (mut deadline, key) = (Deadline::start(), self.handler.presumed_original_key());
+        let response = match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
+            Ok(mut received) => {
+                let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
+                response.about(received.notification.about)
             }
             Err(response) => response,
         };
-        self.respond(source, response)
+        self.counted(source, response)
     }
 
-    /// Sheds a notification. While notifications are shed, the handler admits no new orders.
-    fn shed(&self) -> WebhookResponse {
-        self.metrics.turned_away.add(1);
-        self.handler.node().shed(PriorityClass::Confirmation);
-        WebhookResponse::from_failure(
-            Outcome::Unavailable,
-            Failure::new(Reason::Overloaded, self.handler.limiter().shed_message(CallKind::Webhook)),
-        )
-    }
-
-    fn not_configured(&self, source: Source, key: &str) -> Response {
+    fn not_configured(&self, source: Source, key: &str) -> WebhookResponse {
         let why = format!("this node does not accept notifications from this gateway: {key} is not set");
-        self.respond(source, WebhookResponse::new(Outcome::NotConfigured, Some(why)))
+        self.counted(source, WebhookResponse::new(Outcome::NotConfigured, Some(why)))
     }
 
-    fn respond(&self, source: Source, response: WebhookResponse) -> Response {
+    fn counted(&self, source: Source, response: WebhookResponse) -> WebhookResponse {
         self.metrics.of(source, response.outcome).add(1);
         // Operators must not take a drill's notification for a real one.
         if self.handler.drill().is_none() {
             response.log(source.name());
         }
-        response.into_http()
+        response
     }
 
-    async fn process(
-        &self,
-        notification: &mut Notification,
-        key: &SerialKey,
-        deadline: Instant,
-    ) -> Result<WebhookResponse, WebhookResponse> {
+    async fn process(&self, received: &mut Received, key: &SerialKey, deadline: &mut Deadline) -> Handled {
+        let Received { notification, transfer, may_hide_fee } = received;
+        if let Some(transfer) = transfer {
+            return self.handle_transfer(transfer, deadline).await;
+        }
         // With the wrong key, this node would derive a different id and record the payment twice.
         if notification.about.order.is_some_and(ForeignIds::may_include) {
-            self.handler.check_original_key(key, deadline.into_std()).await.map_err(unavailable)?;
+            self.handler.check_original_key(key, deadline.at.into_std()).await.map_err(unavailable)?;
         }
         self.find_extended_order(notification, deadline).await?;
-        Ok(match notification.told.clone() {
-            ReportedStatus::Paid(command) => self.handle_paid(command, notification, deadline).await?,
-            ReportedStatus::NotYet => WebhookResponse::new(Outcome::Ignored, None),
-            ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await?,
-            ReportedStatus::Reversed(words) => self.handle_reversed(&words, notification, deadline).await?,
-            ReportedStatus::Unknown(words) => {
-                WebhookResponse::new(Outcome::Unknown, Some(format!("{words} is not recognised")))
-            }
-        })
-    }
-
-    /// Whether the ledger takes callers, fees, aliases and reversals.
-    pub(super) fn has_level_one(&self) -> bool {
-        self.handler.node().level() >= FeatureLevel::ONE
-    }
-
-    /// Commits the commands of one notification in one log entry.
-    pub(super) async fn record(&self, commands: Vec<Command>, deadline: Instant) -> WebhookResponse {
-        let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else { return self.shed() };
-        let committed = self.commit(commands.into_iter().map(|command| self.signed(command)).collect(), left(deadline));
-        if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
-            // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
-            let unawaited = timeout_at(Instant::now(), committed).await;
-            return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
+        if *may_hide_fee {
+            self.infer_fee(notification, deadline).await?;
         }
-        committed.await
-    }
-
-    /// Marks a command as coming from a signed notice, once the log has room for that.
-    fn signed(&self, command: Command) -> Command {
-        let (Command::RecordPayment { payment, .. }
-        | Command::RecordDetailedPayment { payment, .. }
-        | Command::ReversePayment { payment, .. }) = &command
-        else {
-            return command;
-        };
-        let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
-        match Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice) {
-            Ok(gateway) if self.has_level_one() => command.given_by(gateway),
-            _ => command,
-        }
-    }
-
-    /// Responds with the first refusal, or else with the last command's result.
-    pub(super) async fn commit(&self, commands: Vec<Command>, within: Duration) -> WebhookResponse {
-        let submitted = match self.handler.submit(commands, within).await {
-            Ok(submitted) => submitted,
-            Err(failure) => return unavailable(failure),
-        };
-        let refused = submitted.replies.iter().find(|reply| matches!(reply.outcome, domain::Outcome::Refused(_)));
-        let Some(reply) = refused.or(submitted.replies.last()) else { return unexpected_reply() };
-        match &reply.outcome {
-            domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, reply, submitted.term),
-            domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply, submitted.term),
-            domain::Outcome::Refused(refusal) => {
-                let receipt = wire::receipt(reply.place, reply.replayed, submitted.term);
-                // These say nothing against the notification, so the gateway must send it again.
-                let is_not_now = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal);
-                let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
-                WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
-            }
-            _ => unexpected_reply(),
+        match notification.told.clone() {
+            ReportedStatus::Paid(command) => self.handle_paid(command, notification, deadline).await,
+            ReportedStatus::NotYet => Ok(WebhookResponse::new(Outcome::Ignored, None)),
+            ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await,
+            ReportedStatus::Reversed(words) => self.handle_reversed(&words, notification, deadline).await,
+            ReportedStatus::Unknown(words) => Err(unknown(format!("{words} is not recognised"))),
         }
     }
 }
@@ -282,8 +254,8 @@ impl<N: LedgerNode> WebhookServer<N> {
 async fn receive(
     body: Body,
     deadline: Instant,
-    read: impl Fn(&Bytes) -> Result<Notification, Rejected>,
-) -> Result<Notification, WebhookResponse> {
+    read: impl FnOnce(&Bytes) -> Result<Received, Rejected>,
+) -> Result<Received, WebhookResponse> {
     let body = match timeout_at(deadline, to_bytes(body, limits::WEBHOOK_BODY_BYTES_MAX)).await {
         Ok(Ok(body)) => body,
         Ok(Err(error)) if is_too_long(&error) => {
@@ -312,10 +284,6 @@ fn is_timeout(error: &axum::Error) -> bool {
     causes.filter_map(|error| error.downcast_ref::<io::Error>()).any(|error| error.kind() == io::ErrorKind::TimedOut)
 }
 
-fn unexpected_reply() -> WebhookResponse {
-    WebhookResponse::new(Outcome::Unavailable, Some("the ledger's reply does not match the command".to_owned()))
-}
-
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -324,10 +292,14 @@ mod tests {
     use super::*;
     use crate::consensus::Consistency;
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
+    use crate::domain::Command;
     use crate::domain::serial_keys::KeyRing;
     use crate::proto::v1;
+    use crate::transport::errors::Reason;
     use crate::transport::ledger_node::ClusterNode;
+    use crate::transport::methods::CallKind;
     use crate::transport::security::Rights;
+    use crate::transport::wire;
 
     const LONG: Duration = Duration::from_secs(60);
     const ORDER: &str = "0192f0c1-2345-7abc-8def-0123456789ab";

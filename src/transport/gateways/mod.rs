@@ -8,17 +8,23 @@
 //! no buyer can have chosen ([`ForeignIds`]), and becomes a refund due. A notification with an
 //! unrecognised status is not acknowledged, so the gateway resends it and an operator has time to
 //! investigate.
-//!
-//! Payouts are out of scope.
 
+mod charge;
+mod commit;
 mod confirm;
 mod connections;
+mod deadline;
+pub(crate) mod endpoint;
 mod fields;
 pub mod http;
 pub mod midtrans;
 mod poll;
+pub(crate) mod refunds;
 mod response;
 mod reverse;
+mod subject;
+pub(crate) mod testing;
+mod transfers;
 pub mod xendit;
 
 use std::fmt;
@@ -33,6 +39,7 @@ use crate::transport::errors::Failure;
 pub use crate::input::gateway::Source;
 pub use fields::ForeignIds;
 pub use midtrans::StatusClient;
+pub(crate) use midtrans::snap::{SharedSnapKeys, SnapKey};
 pub use poll::Polling;
 
 #[doc(hidden)]
@@ -52,6 +59,22 @@ pub struct Notification {
     pub details: PaymentDetails,
     /// Set if it is [`ReportedStatus::Reversed`] and says enough to be recorded.
     pub reversal: Option<ReportedReversal>,
+}
+
+/// A notification, with what only the webhook port reads of it.
+#[derive(Debug)]
+pub(crate) struct Received {
+    pub(crate) notification: Notification,
+    /// Set if it is about a dispute, a failed refund or a payout.
+    transfer: Option<xendit::transfers::Transfer>,
+    /// It is the capture of a session, which lists no fee.
+    may_hide_fee: bool,
+}
+
+impl From<Notification> for Received {
+    fn from(notification: Notification) -> Self {
+        Self { notification, transfer: None, may_hide_fee: false }
+    }
 }
 
 /// A refund or chargeback that a gateway reported.
@@ -257,6 +280,7 @@ pub struct WebhookMetrics {
     pub polled_unpaid: Counter,
     /// Such questions that got no answer, or whose payment could not be recorded.
     pub polls_failed: Counter,
+    pub(crate) refunds: Arc<refunds::RefundMetrics>,
 }
 
 impl WebhookMetrics {

@@ -11,12 +11,13 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, MissedTickBehavior};
 
+use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::midtrans::{Charge, ChargeStatus, StatusClient};
-use super::{Outcome, Source};
+use super::{Notification, NotificationIds, Outcome, ReportedStatus, Source};
 use crate::consensus::Consistency;
 use crate::domain::{Command, Gateway, LedgerTime, LedgerView, Order, OrderId, PaymentDetails, PaymentId, PaymentName};
-use crate::limits::{MIDTRANS_POLL_INTERVAL, MIDTRANS_POLL_LEAD_MS, MIDTRANS_STATUS_TIMEOUT, WEBHOOK_RESPONSE_TIMEOUT};
+use crate::limits::{MIDTRANS_POLL_INTERVAL, MIDTRANS_POLL_LEAD_MS, MIDTRANS_STATUS_TIMEOUT};
 use crate::transport::ledger_node::LedgerNode;
 
 pub struct Polling {
@@ -60,7 +61,8 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// Returns the order if there is no need to ask again.
     async fn ask(&self, client: &StatusClient, order: OrderId) -> Option<OrderId> {
         let (secrets, deadline) = (self.secrets.load_full(), Instant::now() + MIDTRANS_STATUS_TIMEOUT);
-        let confirmed = match client.query(&Charge::of_order(order), &secrets.midtrans, deadline).await {
+        let charge = Charge::of_order(order);
+        let confirmed = match client.query(&charge, &secrets.midtrans, deadline).await {
             Ok(ChargeStatus::Paid(confirmed)) if confirmed.returned.is_none() => confirmed,
             Ok(_) => {
                 self.metrics.polled_unpaid.add(1);
@@ -76,13 +78,12 @@ impl<N: LedgerNode> WebhookServer<N> {
             gateway: Gateway::new(Source::Midtrans.name()).expect("gateway names are valid"),
             payment_id: PaymentId::new(&order.to_string()).expect("a UUID is a valid id"),
         };
-        let (fee, other_ids) = (confirmed.fee.unwrap_or_default(), confirmed.transaction.into_iter().collect());
-        let (command, deadline) =
-            (Command::RecordPayment { payment, order, amount: confirmed.amount }, Instant::now() + WEBHOOK_RESPONSE_TIMEOUT);
-        let outcome = match self.with_details(command, PaymentDetails { fee, other_ids, exclusive_id: None }, deadline).await {
-            Ok(command) => self.commit(vec![command], WEBHOOK_RESPONSE_TIMEOUT).await.outcome,
-            Err(response) => response.outcome,
-        };
+        let about = NotificationIds { payment: Some(payment.clone()), order: Some(order), transaction: None };
+        let paid = ReportedStatus::Paid(Command::RecordPayment { payment, order, amount: confirmed.amount });
+        let details = PaymentDetails::default();
+        let polled = Notification { about, told: paid, charge: Some(charge), extends: None, details, reversal: None };
+        let (Ok(response) | Err(response)) = self.follow("polled as paid", &polled, confirmed, &mut Deadline::start()).await;
+        let outcome = response.outcome;
         if outcome == Outcome::Unavailable {
             self.metrics.polls_failed.add(1);
             return None;

@@ -6,7 +6,8 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
 use super::{NotificationIds, Outcome};
-use crate::domain::{PaymentOutcome, Reply, ReversedPayment};
+use crate::domain::payment::failure::FailedTransferOf;
+use crate::domain::{Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment};
 use crate::limits;
 use crate::transport::errors::Failure;
 use crate::transport::wire;
@@ -65,6 +66,64 @@ impl WebhookResponse {
         Self { about, extra: Some(("reversal", details)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
     }
 
+    /// Builds the response for a dispute, or an unconfirmed refund, that holds the refund due.
+    pub(super) fn from_hold(reply: &Reply, term: u64) -> Self {
+        let details = json!({
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let what = (!reply.replayed).then(|| "no refund of this payment is paid until the gateway has decided".to_owned());
+        let outcome = if reply.replayed { Outcome::Replayed } else { Outcome::Recorded };
+        Self { extra: Some(("dispute", details)), ..Self::new(outcome, what) }
+    }
+
+    /// Builds the response for a failed transfer that is in the ledger.
+    pub(super) fn from_failed_transfer(failed: &FailedTransferOf, reply: &Reply, term: u64) -> Self {
+        let [amount, made_due] = [failed.failure.amount, failed.failure.made_due].map(wire::idr);
+        let details = json!({
+            "amount_idr": amount, "made_due_idr": made_due,
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let outcome = match made_due {
+            _ if reply.replayed => Outcome::Replayed,
+            0 => Outcome::Recorded,
+            _ => Outcome::RefundDue,
+        };
+        let what = format!("Rp{amount} came back, and Rp{made_due} fell due");
+        let about = NotificationIds { payment: Some(failed.payment.clone()), order: Some(failed.order), transaction: None };
+        Self { about, extra: Some(("failure", details)), ..Self::new(outcome, Some(what)) }
+    }
+
+    /// Puts the gateway's words, or a reason, before the message.
+    pub(super) fn explained(self, words: &str) -> Self {
+        let message = self.message.map_or_else(|| words.to_owned(), |message| format!("{words}: {message}"));
+        Self { about: self.about, extra: self.extra, ..Self::new(self.outcome, Some(message)) }
+    }
+
+    /// Raises the alert about unrecorded notifications, unless it is refused or resent anyway.
+    pub(super) fn needing_review(self, why: &str) -> Self {
+        if matches!(self.outcome, Outcome::Conflict | Outcome::Unavailable) {
+            return self;
+        }
+        Self { outcome: Outcome::Reversed, ..self }.explained(&format!("{why}, so check it at the gateway"))
+    }
+
+    /// Acknowledges a late success of a refund that is recorded as failed.
+    pub(super) fn ignoring_failed_transfer(self) -> Self {
+        let is_late = self.extra.as_ref().is_some_and(|(_, error)| error["reason"] == Refusal::TransferFailed.reason());
+        if is_late { Self { outcome: Outcome::Ignored, ..self } } else { self }
+    }
+
+    /// Names the payment, which may have another name than the notification suggests.
+    pub(super) fn naming(mut self, payment: PaymentName) -> Self {
+        self.about.payment = Some(payment);
+        self
+    }
+
+    pub(super) fn of_payment(mut self, payment: &Payment) -> Self {
+        self.about.order = Some(payment.order);
+        self.naming(payment.name.clone())
+    }
+
     /// Adds the ids that the response does not have yet.
     pub(super) fn about(mut self, about: NotificationIds) -> Self {
         let (payment, order) = (self.about.payment.take().or(about.payment), self.about.order.or(about.order));
@@ -77,7 +136,8 @@ impl WebhookResponse {
         let outcome = self.outcome.name();
         let message = self.message.as_deref().unwrap_or_default();
         match (self.outcome, self.about == NotificationIds::default()) {
-            (Outcome::Recorded | Outcome::Replayed | Outcome::Ignored, _) => {}
+            (Outcome::Replayed | Outcome::Ignored, _) => {}
+            (Outcome::Recorded, _) if self.message.is_none() => {}
             // Any sender can cause these, including by a partial request. The metric counts them,
             // and debug level keeps them from flooding the log.
             (Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured, _)
@@ -100,9 +160,15 @@ impl WebhookResponse {
     }
 
     pub(super) fn into_http(self) -> Response {
+        self.into_http_with(|_| json!({}))
+    }
+
+    /// `members` returns the JSON object to which the response's own members are added.
+    pub(super) fn into_http_with(self, members: impl FnOnce(StatusCode) -> Value) -> Response {
         let status = status_of(self.outcome);
         let outcome = if self.outcome == Outcome::ReversalRecorded { Outcome::Reversed } else { self.outcome };
-        let mut body = json!({ "outcome": outcome.name() });
+        let mut body = members(status);
+        body["outcome"] = outcome.name().into();
         if let Some(message) = self.message {
             body["message"] = message.into();
         }

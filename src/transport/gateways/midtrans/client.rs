@@ -3,39 +3,27 @@
 //! It fetches a charge's current status from Midtrans before the payment is recorded. A
 //! notification's signature covers neither its status nor when it was sent, whereas this response
 //! is authoritative and current.
-//!
-//! Each request carries the server key. So the client follows no redirect and ignores the proxy
-//! variables of the environment.
 
-use std::error::Error;
-
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::header::ACCEPT;
-use reqwest::{Certificate, Client, ClientBuilder, StatusCode, redirect};
+use reqwest::StatusCode;
 use tokio::time::{Instant, timeout_at};
 
 use super::Charge;
-use super::status::{AskedBy, ChargeStatus, is_of_another_attempt, parse_status};
+use super::status::{AskedBy, ChargeStatus, Confirmed, is_of_another_attempt, parse_status};
 use crate::domain::PaymentId;
-use crate::limits::{MIDTRANS_IDLE_TIMEOUT, MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
+use crate::limits::MIDTRANS_STATUS_TIMEOUT;
 use crate::transport::gateways::Secret;
-
-/// Every character except those that are unreserved in a URL path.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+use crate::transport::gateways::endpoint::{Endpoint, escape, exchange};
 
 /// Client of one GET Status endpoint.
 pub struct StatusClient {
-    client: Client,
-    /// URL without a final slash.
-    base: String,
+    pub(crate) endpoint: Endpoint,
 }
 
 impl StatusClient {
     /// Calls a proxy at `host:port` over plain HTTP.
     #[must_use]
     pub fn through_proxy(address: &str) -> Self {
-        let client = builder().tls_certs_only([]).build().expect("a client without CAs loads nothing");
-        Self { client, base: format!("http://{address}") }
+        Self { endpoint: Endpoint::through_proxy(address) }
     }
 
     /// Calls `url` over HTTPS. Trusts only the CAs in `ca_pem` if given, and otherwise the
@@ -44,19 +32,11 @@ impl StatusClient {
     /// # Errors
     /// There is no CA, or one is invalid.
     pub fn over_https(url: &str, ca_pem: Option<&[u8]>) -> Result<Self, String> {
-        let mut builder = builder().https_only(true);
-        if let Some(pem) = ca_pem {
-            let cas = Certificate::from_pem_bundle(pem).map_err(describe)?;
-            if cas.is_empty() {
-                return Err("it contains no PEM certificate".to_owned());
-            }
-            builder = builder.tls_certs_only(cas);
-        }
-        Ok(Self { client: builder.build().map_err(describe)?, base: url.trim_end_matches('/').to_owned() })
+        Ok(Self { endpoint: Endpoint::over_https(url, ca_pem)? })
     }
 
     /// Asks by the merchant's id, and then by the transaction's: Midtrans finds DANA and BI-SNAP
-    /// charges only by that, and by the merchant's id may find an earlier attempt instead.
+    /// charges only by that, and by the merchant's id may find another attempt instead.
     ///
     /// # Errors
     /// The status is unknown: retry later.
@@ -67,12 +47,35 @@ impl StatusClient {
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
         let (by_order, is_other) = self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
-        // An id of dots would change the path of the URL.
-        let transaction =
-            charge.transaction_id.as_deref().filter(|id| !id.starts_with('.')).and_then(|id| PaymentId::new(id).ok());
-        let is_open = by_order == ChargeStatus::NotFound || (is_other && !matches!(by_order, ChargeStatus::Paid(_)));
-        let Some(id) = transaction.filter(|_| is_open) else { return Ok(by_order) };
-        Ok(self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await?.0)
+        let transaction = charge.transaction.clone().filter(is_path_segment);
+        let Some(id) = transaction.filter(|_| is_other || by_order == ChargeStatus::NotFound) else { return Ok(by_order) };
+        let (by_transaction, is_other) = self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
+        if !matches!(by_order, ChargeStatus::Paid(_)) {
+            return Ok(by_transaction);
+        }
+        Ok(match by_transaction {
+            _ if is_other => by_order,
+            ChargeStatus::Paid(confirmed) => ChargeStatus::Paid(Confirmed { has_twin: true, ..confirmed }),
+            ChargeStatus::Ended(_, transaction) => ChargeStatus::Superseded(transaction),
+            ChargeStatus::NotFound => by_order,
+            not_paid => not_paid,
+        })
+    }
+
+    /// Returns whether Midtrans knows `id` as a transaction of the charge's `order_id`.
+    pub(in crate::transport::gateways) async fn has_transaction(
+        &self,
+        charge: &Charge,
+        id: PaymentId,
+        server_keys: &[Secret],
+        deadline: Instant,
+    ) -> Result<bool, String> {
+        if !is_path_segment(&id) {
+            return Ok(false);
+        }
+        let charge = Charge { transaction: Some(id.clone()), amount: None, ..charge.clone() };
+        let (status, is_other) = self.query_by(&charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
+        Ok(status != ChargeStatus::NotFound && !is_other)
     }
 
     /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
@@ -89,7 +92,7 @@ impl StatusClient {
             AskedBy::Order => &charge.order_id,
             AskedBy::Transaction(id) => id.as_str(),
         };
-        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.base);
+        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.endpoint);
         let mut result = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(id, server_key)).await {
@@ -111,28 +114,11 @@ impl StatusClient {
     }
 
     async fn get(&self, id: &str, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {
-        let url = format!("{}/v2/{}/status", self.base, utf8_percent_encode(id, ESCAPED));
-        let request = self.client.get(url).header(ACCEPT, "application/json").basic_auth(server_key.as_str(), Some(""));
-        let mut response = request.send().await.map_err(describe)?;
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(describe)? {
-            if body.len() + chunk.len() > WEBHOOK_BODY_BYTES_MAX {
-                return Err(format!("the response exceeds {WEBHOOK_BODY_BYTES_MAX} bytes"));
-            }
-            body.extend_from_slice(&chunk);
-        }
-        Ok((response.status(), body))
+        exchange(self.endpoint.get(&format!("/v2/{}/status", escape(id)), server_key)).await
     }
 }
 
-fn builder() -> ClientBuilder {
-    crate::transport::security::install_provider();
-    Client::builder().no_proxy().redirect(redirect::Policy::none()).pool_idle_timeout(MIDTRANS_IDLE_TIMEOUT)
-}
-
-/// Joins an error's causes. The URL is left out, because a foreign order id may be personal data.
-fn describe(error: reqwest::Error) -> String {
-    let error = error.without_url();
-    let causes = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+/// An id of dots would change the path of the URL.
+fn is_path_segment(id: &PaymentId) -> bool {
+    !id.as_str().starts_with('.')
 }

@@ -3,15 +3,15 @@
 //! `signature_key` in the body is the hexadecimal SHA-512 of `order_id`, `status_code`, the
 //! verbatim `gross_amount` and the merchant's server key, concatenated. It covers neither
 //! `transaction_status` nor `transaction_id`. Therefore:
-//! - A charge is paid only if `status_code` is 200 *and* its status is settlement, or capture
-//!   accepted by the fraud check. A signed notification of a pending (201) or denied (202) payment
-//!   then cannot be turned into a paid one. For cards this is not enough: Midtrans also signs
+//! - A charge is paid only if `status_code` is 200 *and* its status is settlement, or a capture
+//!   with no fraud verdict against it. A signed notification of a pending (201) or denied (202)
+//!   payment then cannot be turned into a paid one. For cards this is not enough: Midtrans signs
 //!   `authorize` and `cancel` with 200, so an attacker who has such a notification can change its
 //!   status to settlement. Only GET Status ([`StatusClient`]) detects that. Without it, allow only
 //!   Midtrans' own addresses to reach the port.
-//! - The payment's id in the ledger is Midtrans' `order_id`, which is signed and unique for each
-//!   charge. Resending a signed notification with another `transaction_id` replays the same payment
-//!   and does not create a second one.
+//! - The payment's id in the ledger is Midtrans' `order_id`, which is signed. Resending a signed
+//!   notification with another `transaction_id` does not create a second payment. Only Midtrans can
+//!   confirm that an `order_id` was paid by a second transaction.
 //! - The fields are concatenated without a separator, so a signed notification can be split
 //!   differently, into a longer `order_id` and a shorter `gross_amount`. The result never has the
 //!   form of our own charge ids (see `fields`). It may begin with one of our orders, so such an id
@@ -28,11 +28,14 @@
 //! sign of the reversal.
 
 mod client;
+pub(super) mod returns;
+pub(crate) mod snap;
 mod status;
 
 use std::fmt;
 
 pub use client::StatusClient;
+use returns::{Listed, Returned};
 pub(super) use status::{ChargeStatus, Confirmed};
 
 use serde::Deserialize;
@@ -41,11 +44,10 @@ use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
 use super::fields::{Field, charge_of, check_currency, order_of, parse, record_payment, whole_rupiah};
-use super::{
-    ForeignIds, Notification, NotificationIds, Rejected, ReportedReversal, ReportedStatus, Secret, Source, constant_time_eq,
-};
-use crate::domain::{OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
-use crate::input::gateway::{UUID_CHARS, parse_extended_order};
+use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq};
+use crate::domain::payment::method::PaymentMethod;
+use crate::domain::{OrderId, PaymentDetails, PaymentId, ReversalKind, Rupiah};
+use crate::input::gateway::{UUID_CHARS, midtrans_method, parse_extended_order};
 
 /// An `order_id` is unique across all payment methods.
 const EVERY_METHOD: &str = "";
@@ -83,6 +85,7 @@ struct Status {
     payment_type: Option<Value>,
     /// The sum of all refunds so far.
     refund_amount: Option<Value>,
+    refunds: Option<Value>,
     /// The merchant's own data, and Midtrans' breakdown of the amount.
     metadata: Option<Value>,
 }
@@ -125,29 +128,20 @@ impl Status {
         // A chargeback after a refund can take the total above what was paid.
         let total =
             if part.is_some() { Some(stated?) } else { stated.filter(|total| gross.is_some_and(|gross| *total > gross)) };
-        Some(Returned { kind, total })
+        let refunds = self.refunds.as_ref().and_then(Value::as_array).filter(|_| kind == ReversalKind::Refund);
+        Some(Returned { kind, total, listed: refunds.into_iter().flatten().filter_map(Listed::read).collect() })
+    }
+
+    fn method(&self) -> Option<PaymentMethod> {
+        midtrans_method(self.payment_type.as_ref()?.as_str()?)
+    }
+
+    fn transaction_id(&self) -> Option<PaymentId> {
+        PaymentId::new(self.transaction()?).ok()
     }
 
     fn transaction(&self) -> Option<&str> {
         self.transaction_id.as_ref().and_then(Value::as_str).filter(|id| !id.is_empty())
-    }
-}
-
-/// Money that went back to the buyer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Returned {
-    pub(super) kind: ReversalKind,
-    /// All that went back so far, unless that is the whole payment.
-    pub(super) total: Option<Rupiah>,
-}
-
-impl Returned {
-    /// Midtrans reports running totals, so the total identifies the reversal.
-    pub(super) fn of(self, payment: Option<PaymentName>) -> ReportedReversal {
-        let total = self.total.map_or("all".to_owned(), |total| total.as_idr().to_string());
-        let reference = SettlementReference::new(&format!("{}-{total}", self.kind.name())).expect("a word and a number");
-        let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
-        ReportedReversal { names: payment.into_iter().collect(), reference, kind: self.kind, amount }
     }
 }
 
@@ -181,14 +175,23 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
         Meaning::Other(reported) => reported,
     };
     let amount = amount_of(&signed.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
-    let details =
-        PaymentDetails { fee: amount.and_then(|gross| status.fee(gross)).unwrap_or_default(), ..PaymentDetails::default() };
+    let fee = amount.and_then(|gross| status.fee(gross)).unwrap_or_default();
+    let details = PaymentDetails { fee, method: status.method(), ..PaymentDetails::default() };
     // Only a charge that was paid is signed with 200.
     let is_reversed = matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
-    let reversal = status.returned(amount).filter(|_| is_reversed).map(|returned| returned.of(about.payment.clone()));
-    let transaction_id = status.transaction().map(str::to_owned);
+    let returned = status.returned(amount).filter(|_| is_reversed);
+    let reversal = returned.as_ref().map(|returned| returned.of(about.payment.clone()));
     let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
-    let charge = Charge { order_id: signed.order_id, amount, transaction_id, is_ambiguous };
+    let transaction = status.transaction_id();
+    let charge = Charge {
+        order_id: signed.order_id,
+        amount,
+        transaction,
+        returned,
+        failed_refunds: Vec::new(),
+        is_ambiguous,
+        origin: Origin::Classic,
+    };
     Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal })
 }
 
@@ -212,16 +215,42 @@ pub struct Charge {
     pub(super) order_id: String,
     /// The signed amount, if it is in whole rupiah.
     pub(super) amount: Option<Rupiah>,
-    /// Not signed, so it counts only as far as Midtrans' own response bears it out.
-    transaction_id: Option<String>,
+    /// Only SNAP signs it. Otherwise it counts only as far as Midtrans' own response bears it out.
+    pub(super) transaction: Option<PaymentId>,
+    /// What a classic notification states, which is not signed either.
+    pub(super) returned: Option<Returned>,
+    /// The keys of the refunds that a SNAP notification lists as failed. One may be empty.
+    pub(super) failed_refunds: Vec<String>,
+    pub(super) origin: Origin,
     /// The signature does not show where the `order_id` ends.
     pub(super) is_ambiguous: bool,
 }
 
+#[derive(Clone)]
+pub(super) enum Origin {
+    Classic,
+    /// With the status that it signs.
+    Snap(Box<ChargeStatus>),
+    Poll,
+}
+
 impl Charge {
+    pub(super) const fn is_snap(&self) -> bool {
+        matches!(self.origin, Origin::Snap(_))
+    }
+
     /// The first charge of an order, about which no notification has arrived.
     pub(super) fn of_order(order: OrderId) -> Self {
-        Self { order_id: order.to_string(), amount: None, transaction_id: None, is_ambiguous: false }
+        let order_id = order.to_string();
+        Self {
+            order_id,
+            amount: None,
+            transaction: None,
+            returned: None,
+            failed_refunds: Vec::new(),
+            is_ambiguous: false,
+            origin: Origin::Poll,
+        }
     }
 }
 
@@ -244,7 +273,7 @@ fn interpret(status_code: &str, status: &Status) -> Meaning {
         None => format!("{transaction_status} with status_code {status_code}"),
     };
     Meaning::Other(match (transaction_status, status_code, fraud) {
-        ("settlement", "200", None | Some("accept")) | ("capture", "200", Some("accept")) => return Meaning::Paid,
+        ("settlement" | "capture", "200", None | Some("accept")) => return Meaning::Paid,
         // A decision is still pending.
         ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => ReportedStatus::NotYet,
         ("cancel" | "deny", "200", _) if status.may_be_card() => ReportedStatus::Reversed(words()),
@@ -328,6 +357,7 @@ mod tests {
         for (status, status_code, fraud, expected) in [
             ("settlement", "200", None, "paid"),
             ("capture", "200", Some("accept"), "paid"),
+            ("capture", "200", None, "paid"),
             ("pending", "201", None, "not yet"),
             ("authorize", "200", Some("accept"), "not yet"),
             ("capture", "200", Some("challenge"), "not yet"),
@@ -344,12 +374,12 @@ mod tests {
             ("partial_refund", "200", None, "reversed"),
             ("chargeback", "200", None, "reversed"),
             ("partial_chargeback", "200", None, "reversed"),
-            // A paid status with a code signed for another status, or without fraud acceptance.
+            // A paid status with a code signed for another status, or against the fraud check.
             ("settlement", "201", Some("accept"), "unknown"),
             ("settlement", "202", None, "unknown"),
             ("settlement", "200", Some("deny"), "unknown"),
             ("capture", "201", Some("accept"), "unknown"),
-            ("capture", "200", None, "unknown"),
+            ("capture", "201", None, "unknown"),
             ("renamed", "200", None, "unknown"),
             ("", "200", None, "unknown"),
         ] {

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::{Charge, Meaning, Returned, Status, amount_of, interpret};
+use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{PaymentId, Rupiah};
 use crate::transport::gateways::ReportedStatus;
 use crate::transport::gateways::fields::{check_currency, read_json};
@@ -15,6 +16,8 @@ pub(in crate::transport::gateways) enum ChargeStatus {
     /// It has ended, but not by a refund or chargeback. The text is Midtrans' status. The id is
     /// that of a transaction that was cancelled or denied, which can also happen to a paid one.
     Ended(String, Option<PaymentId>),
+    /// It has ended, with an id as above, and another transaction of its `order_id` is paid.
+    Superseded(Option<PaymentId>),
     /// Not paid, or not with this amount. The text is Midtrans' status.
     NotPaid(String),
     /// The merchant that owns the key has no such charge.
@@ -31,6 +34,9 @@ pub(in crate::transport::gateways) struct Confirmed {
     /// Only the notification's unsigned `transaction_id` links the response to the charge. That
     /// transaction must confirm no other payment.
     pub(in crate::transport::gateways) is_sole_link: bool,
+    /// Another transaction of its `order_id` was paid too.
+    pub(in crate::transport::gateways) has_twin: bool,
+    pub(in crate::transport::gateways) method: Option<PaymentMethod>,
 }
 
 /// The id by which Midtrans was asked.
@@ -46,7 +52,7 @@ pub(super) fn is_of_another_attempt(charge: &Charge, body: &[u8]) -> bool {
     current
         .as_ref()
         .and_then(|current| current.status.transaction())
-        .is_some_and(|id| charge.transaction_id.as_deref() != Some(id))
+        .is_some_and(|id| charge.transaction.as_ref().map(PaymentId::as_str) != Some(id))
 }
 
 #[derive(Deserialize)]
@@ -65,7 +71,7 @@ impl StatusResponse {
     /// For some methods (DANA), the response has the transaction's id in place of the merchant's.
     fn describes(&self, charge: &Charge, asked: &AskedBy) -> bool {
         let transaction = self.status.transaction();
-        let is_same_transaction = transaction.is_some() && transaction == charge.transaction_id.as_deref();
+        let is_same_transaction = transaction.is_some() && transaction == charge.transaction.as_ref().map(PaymentId::as_str);
         let hides_order = *asked == AskedBy::Order || transaction == Some(&self.order_id);
         self.order_id == charge.order_id || (is_same_transaction && hides_order)
     }
@@ -90,7 +96,7 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
         return Ok(Some(ChargeStatus::NotFound));
     }
     let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
-    let (returned, transaction) = (status.returned(amount), status.transaction().and_then(|id| PaymentId::new(id).ok()));
+    let (returned, transaction) = (status.returned(amount), status.transaction_id());
     match interpret(&current.status_code, status) {
         Meaning::Paid => {}
         Meaning::Other(ReportedStatus::Reversed(_)) if returned.is_some() => {}
@@ -111,7 +117,8 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
         return Ok(Some(ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))));
     };
     let is_sole_link = *asked != AskedBy::Order && current.order_id != charge.order_id;
-    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: status.fee(amount), returned, transaction, is_sole_link })))
+    let (fee, method) = (status.fee(amount), status.method());
+    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee, returned, transaction, is_sole_link, has_twin: false, method })))
 }
 
 #[cfg(test)]
@@ -119,7 +126,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::domain::ReversalKind;
+    use crate::domain::OrderId;
 
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 
@@ -130,8 +137,8 @@ mod tests {
         gross_amount: &str,
         status: &str,
     ) -> Result<Option<ChargeStatus>, String> {
-        let (amount, transaction_id) = (Some(Rupiah::from_idr(20_000)), Some("T1".to_owned()));
-        let charge = Charge { order_id: ORDER.to_owned(), amount, transaction_id, is_ambiguous: false };
+        let (amount, transaction) = (Some(Rupiah::from_idr(20_000)), PaymentId::new("T1").ok());
+        let charge = Charge { amount, transaction, ..Charge::of_order(OrderId::parse(ORDER).unwrap()) };
         let transaction = if *asked == AskedBy::Order { "T2" } else { "T1" };
         let body = json!({
             "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,
@@ -142,7 +149,8 @@ mod tests {
 
     fn paid(returned: Option<Returned>, transaction: &str, is_sole_link: bool) -> Result<Option<ChargeStatus>, String> {
         let (amount, transaction) = (Rupiah::from_idr(20_000), PaymentId::new(transaction).ok());
-        Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: None, returned, transaction, is_sole_link })))
+        let confirmed = Confirmed { amount, fee: None, returned, transaction, is_sole_link, has_twin: false, method: None };
+        Ok(Some(ChargeStatus::Paid(confirmed)))
     }
 
     #[test]
@@ -150,7 +158,7 @@ mod tests {
         let answer = |order_id, status_code, gross_amount, transaction_status| {
             status(&AskedBy::Order, order_id, status_code, gross_amount, transaction_status)
         };
-        let whole = Some(Returned { kind: ReversalKind::Refund, total: None });
+        let whole = Some(Returned::WHOLE);
         for transaction_status in ["capture", "settlement"] {
             assert_eq!(answer(ORDER, "200", "20000.00", transaction_status), paid(None, "T2", false));
         }

@@ -1,5 +1,5 @@
 //! Xendit webhooks: callbacks for invoices, virtual accounts, wallets and QR codes, and payment
-//! events (docs.xendit.co, "Webhooks").
+//! events (docs.xendit.co, "Webhooks"). Disputes, failed refunds and payouts are in `transfers`.
 //!
 //! The `x-callback-token` header is a static secret of the account. It authenticates the sender but
 //! not the body, so put the port behind TLS and allow only Xendit's addresses to reach it.
@@ -25,6 +25,7 @@
 //! second would look like another payment and become a refund due.
 
 mod details;
+pub(super) mod transfers;
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -32,9 +33,11 @@ use serde_json::Value;
 use super::fields::{
     Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, record_payment, whole_rupiah,
 };
-use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed};
+use super::{
+    ForeignIds, Notification, NotificationIds, Received, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed,
+};
 use crate::domain::{Command, OrderId, PaymentDetails, PaymentName};
-use crate::input::gateway::{parse_extended_order, parse_own_order};
+use crate::input::gateway::{UUID_CHARS, parse_extended_order, parse_own_order};
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
 
@@ -51,9 +54,12 @@ const MONEYLESS_EVENTS: [&str; 7] = [
     "credit_card.authentication",
     "credit_card.tokenization",
 ];
-/// The `id` and `external_id` of the samples with which the dashboard tests a URL.
-const SAMPLES: [(&str, &str); 2] =
-    [("579c8d61f23fa4ca35e52da4", "invoice_123124123"), ("58a435201b6ce2a355f46070", "fixed-va-1487156410")];
+/// The `id` and the merchant's id of the samples with which the dashboard tests a URL.
+const SAMPLES: [(&str, &str); 3] = [
+    ("579c8d61f23fa4ca35e52da4", "invoice_123124123"),
+    ("58a435201b6ce2a355f46070", "fixed-va-1487156410"),
+    ("ewc_95d47d3a-db03-4b4b-9b6c-71077157cbc8", "test-payload"),
+];
 /// Events that report a failed or pending payment.
 const UNPAID_EVENTS: [&str; 7] = [
     "payment.pending",
@@ -83,6 +89,9 @@ struct Fields {
     payment_request_id: Option<String>,
     invoice_id: Option<String>,
     charge_id: Option<String>,
+    qrpy_id: Option<String>,
+    refund_id: Option<String>,
+    payment_session_id: Option<serde::de::IgnoredAny>,
     session_type: Option<String>,
     account_number: Option<serde::de::IgnoredAny>,
     external_id: Option<String>,
@@ -105,6 +114,8 @@ struct Fields {
     currency: Option<String>,
     /// The items of an invoice that the merchant added to the price.
     fees: Option<Value>,
+    /// A session lists its fees among these.
+    items: Option<Value>,
     #[serde(rename = "type")]
     request_type: Option<Value>,
     refund_amount: Option<Value>,
@@ -127,18 +138,40 @@ struct Capture {
 /// # Errors
 /// See [`Rejected`].
 pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &ForeignIds) -> Result<Notification, Rejected> {
+    receive(token, body, tokens, foreign).map(|received| received.notification)
+}
+
+pub(crate) fn receive(
+    token: Option<&[u8]>,
+    body: &[u8],
+    tokens: &[Secret],
+    foreign: &ForeignIds,
+) -> Result<Received, Rejected> {
     let given = token.unwrap_or_default();
     if !tokens.iter().fold(false, |proved, secret| proved | constant_time_eq(given, secret.as_str().as_bytes())) {
         return Err(Rejected::Forged("x-callback-token does not match any token of this account"));
     }
+    // The parse of a payment names the fault of a body that is not JSON.
+    let json: Value = serde_json::from_slice(body).unwrap_or_default();
+    // The example of a refund in Xendit's reference has one event inside another.
+    let inner = json.get("data").filter(|inner| inner["event"] == json["event"] && inner["data"].is_object());
+    match (transfers::read(inner.unwrap_or(&json), foreign), inner) {
+        (Some(transfer), _) => Ok(transfer),
+        (None, Some(inner)) => read_payment(inner.to_string().as_bytes(), inner, foreign),
+        (None, None) => read_payment(body, &json, foreign),
+    }
+}
+
+/// Parses the notification of a payment, or of its refund.
+fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Received, Rejected> {
     let unread = |why: Rejected| why.authenticated(NotificationIds::default());
     let envelope: Envelope = parse(body).map_err(unread)?;
     let callback: Fields = parse(body).map_err(unread)?;
     let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
     let about = form.about(foreign);
     let extends = parse_extended_order(form.order.text);
-    let is_sample = callback.id.as_deref().zip(callback.external_id.as_deref()).is_some_and(|ids| SAMPLES.contains(&ids));
     let (event, fields, order) = (envelope.event.as_deref(), envelope.data.as_ref().unwrap_or(&callback), form.order);
+    let is_sample = fields.id.as_deref().is_some_and(|id| SAMPLES.contains(&(id, order.text)));
     let reported = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
         Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
@@ -146,14 +179,20 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
     };
     let (details, reversal) = match &reported {
         ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) => {
-            (details::of_payment(fields, payment, *amount, order, foreign), None)
+            let method = details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
+            (PaymentDetails { method, ..details::of_payment(fields, payment, *amount, order, foreign) }, None)
         }
         ReportedStatus::Reversed(_) => {
             (PaymentDetails::default(), event.and_then(|event| details::reversal(event, fields, order, foreign)))
         }
         _ => (PaymentDetails::default(), None),
     };
-    Ok(Notification { about, told: reported, charge: None, extends, details, reversal })
+    // A session appends an underscore and letters to the reference of each of its payments.
+    let is_of_session = fields.payment_session_id.is_some() || order.text.get(UUID_CHARS..).is_some_and(|it| it.contains('_'));
+    let may_hide_fee =
+        is_of_session && matches!(event, Some("payment.capture" | "payment.succeeded")) && details.fee.as_idr() == 0;
+    let notification = Notification { about, told: reported, charge: None, extends, details, reversal };
+    Ok(Received { notification, transfer: None, may_hide_fee })
 }
 
 /// Notification whose format has been recognised.
@@ -249,20 +288,24 @@ fn wallet_of(callback: &Fields) -> Option<&'static str> {
 
 fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     let is_session = event == SESSION_COMPLETED;
-    // Such a session only saves a payment method, or authorises a payment that is captured later.
-    let has_no_money = data.session_type.as_deref() == Some("SAVE") || data.capture_method.as_deref() == Some("MANUAL");
+    // Such a session only saves a method or authorises payments, whose captures are notified.
+    let session_type = data.session_type.as_deref().unwrap_or("missing");
+    let has_no_money =
+        ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].contains(&session_type) || data.capture_method.as_deref() == Some("MANUAL");
     let is_open_void =
         event == "ewallet.void" && data.void_status.as_ref().is_some_and(|void| void == "PENDING" || void == "FAILED");
     let is_open_refund = event.contains("refund") && data.status.as_deref() == Some("PENDING");
     let stage = if (is_session && has_no_money) || is_open_void || is_open_refund {
         Stage::Other(ReportedStatus::NotYet)
+    } else if is_session && session_type != "PAY" {
+        Stage::Other(ReportedStatus::Unknown(format!("{event} with session_type {session_type}")))
     } else {
         event_stage(event, data.status.as_deref())
     };
     // A refund has its own id, and refers to the payment by one of these fields.
     let refunded = match stage {
         Stage::Other(ReportedStatus::Reversed(_)) => {
-            data.invoice_id.as_ref().or(data.charge_id.as_ref()).or(data.payment_request_id.as_ref())
+            data.invoice_id.as_ref().or(data.charge_id.as_ref()).or(data.qrpy_id.as_ref()).or(data.payment_request_id.as_ref())
         }
         _ => None,
     };
@@ -321,10 +364,13 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     Stage::Other(reported)
 }
 
-/// Matches `refund.succeeded`, card disputes, and wallet voids and refunds. A failed one reversed
-/// nothing.
+fn is_refund(event: &str) -> bool {
+    ["refund.", "ewallet.refund", "qr.refund"].iter().any(|kind| event.starts_with(kind))
+}
+
+/// Matches refunds, chargebacks and wallet voids. A failed one reversed nothing.
 fn is_reversal(event: &str) -> bool {
-    ["refund.", "dispute.", "chargeback.", "ewallet.void", "ewallet.refund"].iter().any(|kind| event.starts_with(kind))
+    (is_refund(event) || ["chargeback.", "ewallet.void"].iter().any(|kind| event.starts_with(kind)))
         && !event.ends_with(".failed")
 }
 
@@ -491,16 +537,16 @@ mod tests {
             ("payment.capture", "CAPTURED_BY_A_WORD_OF_NEXT_YEAR", "unknown"),
             ("payment.pending", "SUCCEEDED", "unknown"),
             ("payment.a_word_of_next_year", "SUCCEEDED", "unknown"),
-            ("refund.failed", "FAILED", "unknown"),
+            ("qr.refund", "SUCCEEDED", "reversed"),
+            ("qr.refund", "PENDING", "not yet"),
             ("ewallet.refund", "SUCCEEDED", "reversed"),
-            ("ewallet.refund", "FAILED", "unknown"),
             ("payment_request.expiry", "EXPIRED", "not yet"),
             ("payment_session.expired", "EXPIRED", "not yet"),
             ("payment_method.activated", "ACTIVE", "not yet"),
             ("payment_token.activation", "ACTIVE", "not yet"),
             ("payment.expiry", "EXPIRED", "ended"),
             ("capture.succeeded", "SUCCEEDED", "unknown"),
-            ("payout.succeeded", "SUCCEEDED", "unknown"),
+            ("payout.succeeded", "SUCCEEDED", "not yet"),
             ("", "SUCCEEDED", "unknown"),
         ] {
             assert_eq!(meant(&event(name, &payment(status))), expected, "{name} {status}");
@@ -536,7 +582,11 @@ mod tests {
         let named = with(session.clone(), "payment_id", json!("py-1"));
         assert_eq!(paid(&completed(&named)), paid(&event("payment.capture", &payment("SUCCEEDED"))));
         assert!(unusable(&completed(&session).to_string()).starts_with("data.payment_id"));
-        for (key, value) in [("session_type", "SAVE"), ("capture_method", "MANUAL")] {
+        for unknown in [json!("LEASE"), Value::Null] {
+            assert!(matches!(reported(&completed(&with(named.clone(), "session_type", unknown))), ReportedStatus::Unknown(_)));
+        }
+        let types = ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].map(|kind| ("session_type", kind));
+        for (key, value) in types.into_iter().chain([("capture_method", "MANUAL")]) {
             assert_eq!(reported(&completed(&with(named.clone(), key, json!(value)))), ReportedStatus::NotYet, "{value}");
         }
     }
@@ -551,6 +601,9 @@ mod tests {
             "external_id": "fixed-va-1487156410", "amount": 80_000,
         });
         assert_eq!(reported(&account), ReportedStatus::NotYet);
+        let wallet = json!({"id": SAMPLES[2].0, "reference_id": "test-payload", "status": "SUCCEEDED", "capture_amount": 1});
+        assert_eq!(reported(&event("ewallet.capture", &wallet)), ReportedStatus::NotYet);
+        assert_eq!(paid(&event("ewallet.capture", &with(wallet, "id", json!("ewc_1")))).0, "xendit/ewc_1");
     }
 
     #[test]

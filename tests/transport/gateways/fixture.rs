@@ -1,0 +1,170 @@
+//! Test fixture: a node with an unpaid order of Rp20,000, and a mock of Midtrans' GET Status.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::Uri;
+use axum::{Json, Router};
+use serde_json::{Value, json};
+use stampede::consensus::{Consistency, Read, ReadError, SubmitError, Submitted};
+use stampede::domain::serial_keys::KeyRing;
+use stampede::domain::{Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference};
+use stampede::proto::v1;
+use stampede::testing::serve_with_snap_keys;
+use stampede::transport::gateways::{MidtransSettings, Outcome, SharedSecrets, Source, StatusClient};
+use stampede::transport::{ClusterNode, Handler, LedgerNode};
+use tokio::net::TcpListener;
+use tokio::sync::{Barrier, watch};
+
+use super::money::{merged, notice, sums};
+use super::{ORDER, payment, place, send_to, snap};
+use crate::support::{TOKEN, TestNode, key, secrets, start_with_series};
+
+/// The node as the webhook port sees it.
+#[derive(Clone)]
+pub(super) struct Observed {
+    node: ClusterNode,
+    pub(super) level: Arc<AtomicU32>,
+    /// So many submissions wait for each other, in pairs.
+    pub(super) racing: Arc<AtomicU32>,
+    start: Arc<Barrier>,
+}
+
+impl LedgerNode for Observed {
+    type View = <ClusterNode as LedgerNode>::View;
+
+    async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+        assert!(commands.iter().all(|command| command.level() <= self.level()), "{commands:?}");
+        if self.racing.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok() {
+            self.start.wait().await;
+        }
+        LedgerNode::submit(&self.node, commands, within).await
+    }
+
+    async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<Self::View>, ReadError> {
+        LedgerNode::read(&self.node, consistency, within).await
+    }
+
+    fn client_address(&self, _: u64) -> Option<String> {
+        None
+    }
+
+    fn level(&self) -> FeatureLevel {
+        FeatureLevel(self.level.load(Ordering::SeqCst))
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Midtrans {
+    /// The status of each transaction, by the id under which it is found.
+    pub(super) statuses: BTreeMap<String, Value>,
+    /// The next responses, whatever is asked.
+    pub(super) stale: VecDeque<Value>,
+}
+
+pub(super) struct Shop {
+    pub(super) node: TestNode,
+    pub(super) port: Observed,
+    pub(super) midtrans: Arc<Mutex<Midtrans>>,
+    _stop: watch::Sender<bool>,
+}
+
+async fn answer(State(midtrans): State<Arc<Mutex<Midtrans>>>, uri: Uri) -> Json<Value> {
+    let mut midtrans = midtrans.lock().unwrap();
+    let current = midtrans.statuses.get(uri.path().split('/').nth(2).unwrap()).cloned();
+    Json(midtrans.stale.pop_front().or(current).unwrap_or(json!({"status_code": "404"})))
+}
+
+/// A transaction of the order, as a notification and as a status.
+pub(super) fn transaction(id: &str, status: &str, more: Value) -> Value {
+    notice(ORDER, 20_000, status, merged(json!({"transaction_id": id, "payment_type": "gopay"}), more))
+}
+
+pub(super) fn name(gateway: &str, id: &str) -> PaymentName {
+    PaymentName { gateway: Gateway::new(gateway).unwrap(), payment_id: PaymentId::new(id).unwrap() }
+}
+
+pub(super) fn reference(text: &str) -> SettlementReference {
+    SettlementReference::new(text).unwrap()
+}
+
+/// Returns the status and the outcome, and whether a reversal was recorded.
+pub(super) fn summary((status, body): (u16, Value)) -> String {
+    let is_reversal = body["outcome"] == "reversed" && body["reversal"].is_object();
+    format!("{status} {}", if is_reversal { "reversal" } else { body["outcome"].as_str().unwrap() })
+}
+
+impl Shop {
+    pub(super) async fn start(has_status_check: bool) -> Self {
+        let mut node = start_with_series().await;
+        place(&mut node, ORDER).await;
+        let (api, midtrans) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Arc::<Mutex<Midtrans>>::default());
+        let status = has_status_check.then(|| StatusClient::through_proxy(&api.local_addr().unwrap().to_string()));
+        tokio::spawn(axum::serve(api, Router::new().fallback(answer).with_state(midtrans.clone())).into_future());
+
+        let level = Arc::new(AtomicU32::new(FeatureLevel::LATEST.0));
+        let port = Observed { node: node.node.clone(), level, racing: Arc::default(), start: Arc::new(Barrier::new(2)) };
+        let handler = Handler::start_with_keys(port.clone(), KeyRing::new(key()), Arc::new(|error| panic!("{error}"))).unwrap();
+        let (listener, (stop, stopped)) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::channel(false));
+        node.webhook_address = listener.local_addr().unwrap().to_string();
+        let keys = (SharedSecrets::new(Arc::new(secrets()).into()), snap::PUBLIC_KEYS.to_owned());
+        let settings = MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
+        tokio::spawn(serve_with_snap_keys(listener, handler, keys, settings, node.notices.clone(), stopped));
+        Self { node, port, midtrans, _stop: stop }
+    }
+
+    /// Makes this the status of its transaction, and the latest of its order.
+    pub(super) fn set(&self, status: &Value) {
+        let ids = ["transaction_id", "order_id"].map(|id| (status[id].as_str().unwrap().to_owned(), status.clone()));
+        self.midtrans.lock().unwrap().statuses.extend(ids);
+    }
+
+    pub(super) async fn send(&self, gateway: &str, body: &Value) -> (u16, Value) {
+        let response = send_to(&self.node.webhook_address, gateway, TOKEN, body.to_string()).await;
+        (response.status().as_u16(), serde_json::from_slice(response.body()).unwrap())
+    }
+
+    pub(super) async fn notify(&self, body: &Value) -> String {
+        summary(self.send("midtrans", body).await)
+    }
+
+    /// Changes a transaction at Midtrans, which notifies it.
+    pub(super) async fn change(&self, status: &Value) -> String {
+        self.set(status);
+        self.notify(status).await
+    }
+
+    pub(super) async fn xendit(&self, body: &Value) -> String {
+        summary(self.send("xendit", body).await)
+    }
+
+    /// Gives a command as a clerk would.
+    pub(super) async fn enter(&self, command: Command) {
+        self.node.execute(vec![command]).await;
+    }
+
+    pub(super) async fn payment(&mut self, gateway: &str, id: &str) -> v1::Payment {
+        payment(&mut self.node, gateway, id).await.unwrap().payment.unwrap()
+    }
+
+    /// The value of the valid stamps, and the money that is due, refunded and reversed. Nothing is
+    /// lost.
+    pub(super) async fn books(&mut self) -> [i64; 4] {
+        let [issued, _, due, refunded, reversed, lost] = sums(&mut self.node).await;
+        assert_eq!(lost, 0);
+        [issued, due, refunded, reversed]
+    }
+
+    /// Counts the notifications that raise the alert about unrecorded ones.
+    pub(super) fn alerts(&self) -> u64 {
+        let outcomes = [Outcome::Reversed, Outcome::Unknown, Outcome::Unusable, Outcome::Conflict];
+        Source::ALL.into_iter().flat_map(|source| outcomes.map(|outcome| self.node.notices.of(source, outcome).get())).sum()
+    }
+
+    pub(super) async fn stop(self) {
+        self.node.stop().await;
+    }
+}
