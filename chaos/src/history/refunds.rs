@@ -48,7 +48,7 @@ pub struct TransferFailed {
     pub failure: FailureSeen,
 }
 
-/// Where a refund is on its way to the buyer.
+/// The progress of a refund's payout.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PayoutSeen {
     pub state: RefundState,

@@ -2,7 +2,7 @@
 
 use super::balance::Balance;
 use super::ledger::Ledger;
-use super::refunds::Progress;
+use super::payouts::Progress;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals};
 

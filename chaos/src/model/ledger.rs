@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::log::LoggedCommand;
+use super::payouts::Payouts;
 use super::recovery::{Recovery, SeriesRecovery};
-use super::refunds::Payouts;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
     CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason,

@@ -13,6 +13,7 @@ mod event;
 mod ledger;
 mod log;
 mod payments;
+mod payouts;
 mod recovery;
 mod refunds;
 mod reply;

@@ -1,4 +1,4 @@
-//! Where a later page of refunds due begins.
+//! The start of a later page of refunds due.
 //!
 //! A page passes over refunds that are not to be paid by hand, also behind the last one that it
 //! lists. One of those may be payable by the time of the next page, which rightly starts after it.

@@ -115,17 +115,20 @@ impl Ledger {
         let (total_idr, due_before_idr) = self.refunds.get(name).map_or((0, 0), |it| (it.total_idr(), it.due_idr()));
         // A settlement and a reversal that followed it are one payout.
         let unpaid_again_idr = refund_part_idr.max(settled_idr);
-        let paid_idr = (total_idr - due_before_idr - unpaid_again_idr).max(by_reversals_idr);
+        let by_hand_idr: i64 = settlements.iter().map(|part| part.amount_idr).sum();
+        let paid_idr = (total_idr - due_before_idr - unpaid_again_idr).clamp(by_reversals_idr, by_reversals_idr + by_hand_idr);
         // Only a clerk can tell whether the buyer still has a settlement that no longer counts.
-        let needs_clerk = (settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference))
-            || settlements.iter().map(|part| part.amount_idr).sum::<i64>() > paid_idr;
+        let needs_clerk =
+            (settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference)) || by_hand_idr > paid_idr;
         let mut room_idr = paid_idr;
         for part in &mut settlements {
             part.amount_idr = part.amount_idr.min(room_idr);
             room_idr -= part.amount_idr;
         }
         for gone in settlements.extract_if(.., |part| part.amount_idr == 0) {
-            self.add_failure(name, self.bare_failure(place, &gone.reference));
+            if !self.has_reversal(name, &gone.reference) {
+                self.add_failure(name, self.bare_failure(place, &gone.reference));
+            }
         }
 
         // What the buyer lacks of the entitlement. It is negative if other reversals took more.
@@ -143,7 +146,9 @@ impl Ledger {
                     it.leave_to_clerk();
                 }
             });
-        } else if let Some(last) = self.payments[name].reversals.last().filter(|_| unpaid_again_idr > 0) {
+        } else if let Some(last) =
+            self.payments[name].reversals.iter().rfind(|it| it.effect.refund_part_idr > 0 && unpaid_again_idr > 0)
+        {
             let settled = (last.reference.clone(), Settled { place: last.place, at_ms: last.reversed_at_ms });
             self.refunds.get_mut(name).expect("the transfer paid it").settled = Some(settled);
             self.change_progress(name, |it| it.parts = settlements);

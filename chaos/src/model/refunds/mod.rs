@@ -13,12 +13,12 @@ mod tests;
 
 pub(crate) use approvals::manual_entry;
 
-use super::ledger::{Ledger, Settled};
+use super::ledger::Ledger;
+use super::payouts::{Claim, Progress, UNTRIED};
 use super::reply::{Answer, Reply, executed, refused, replay};
-use crate::history::{AttemptSeen, FailureSeen, PartSeen, PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
-use crate::proto::admin::{ManualEntry, RefundPolicy};
+use crate::history::{PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
+use crate::proto::admin::RefundPolicy;
 use crate::proto::v1::{RefundPayer, RefundState};
-use crate::util::hash::Map;
 
 /// The leader tries again after these obstacles.
 const PASSING: [&str; 5] = ["low_balance", "not_settled", "not_received", "transfer_failed", "dry_run"];
@@ -30,93 +30,6 @@ const FOR_A_CLERK: [&str; 4] = ["not_confirmed", "books_differ", "payout_bounced
 
 /// A step's reply, or the reason of its refusal.
 type Decided = Result<Reply, &'static str>;
-
-/// What the ledger knows of payouts. Few payments have an entry in any of its maps.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Payouts {
-    policy: RefundPolicy,
-    /// The day of the latest attempt, and what counts against that day's cap.
-    spent: (i64, i64),
-    /// How often a settled refund fell due again without a correction.
-    pub(super) reopened: u64,
-    /// Without refunds whose progress is the default.
-    progress: Map<PaymentName, Progress>,
-    /// The references of each payment's disputes, open or not.
-    disputes: Map<PaymentName, Vec<Text>>,
-    failures: Map<PaymentName, Vec<FailureSeen>>,
-    /// The references of the payout links that have paid, even if they then bounced.
-    paid_links: Map<PaymentName, Vec<Text>>,
-    /// By the id that the entry will use.
-    approvals: Map<PaymentName, (ManualEntry, Settled)>,
-    /// Each method that the log has named. A payment holds its number, from 1.
-    methods: Vec<Text>,
-}
-
-/// How far the payout of one refund has come.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Progress {
-    /// The latest attempt, and the position at which it started.
-    attempt: Option<(AttemptSeen, Place)>,
-    pub(super) claim: Option<Claim>,
-    /// Why the last try did not pay it, or empty.
-    obstacle: Text,
-    /// Accepted attempts that failed since the last retry.
-    failures: u32,
-    /// The highest number of a payout link that may exist.
-    links: u32,
-    is_released: bool,
-    has_bounced: bool,
-    pub(super) parts: Vec<PartSeen>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Claim {
-    batch: Text,
-    /// What was due at the time.
-    pub(super) amount_idr: i64,
-    at: Settled,
-}
-
-static UNTRIED: Progress = Progress {
-    attempt: None,
-    claim: None,
-    obstacle: Text::new(),
-    failures: 0,
-    links: 0,
-    is_released: false,
-    has_bounced: false,
-    parts: Vec::new(),
-};
-
-impl Progress {
-    /// The refusal for whatever must wait until nobody is paying the refund.
-    pub(super) fn refusal_while_in_flight(&self) -> Option<&'static str> {
-        self.open_attempt().map(|_| "ATTEMPT_OPEN").or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
-    }
-
-    /// After a payout that only a clerk says has come back, a clerk must pay again.
-    pub(super) fn leave_to_clerk(&mut self) {
-        self.obstacle = "payout_bounced".into();
-    }
-}
-
-impl Payouts {
-    /// Returns 0 for no method.
-    pub(super) fn number_of_method(&mut self, method: Option<&Text>) -> u32 {
-        let Some(method) = method else { return 0 };
-        if !self.methods.contains(method) {
-            self.methods.push(method.clone());
-        }
-        (1..).zip(&self.methods).find_map(|(number, known)| (known == method).then_some(number)).expect("added above")
-    }
-
-    pub(super) fn forget(&mut self, name: &PaymentName) {
-        self.progress.remove(name);
-        self.disputes.remove(name);
-        self.failures.remove(name);
-        self.paid_links.remove(name);
-    }
-}
 
 impl Ledger {
     pub(super) fn progress(&self, name: &PaymentName) -> &Progress {
