@@ -1,5 +1,5 @@
-//! Where a refund is, and who pays it next. It is derived from the records, so that the ledger's
-//! rules, the leader and every list agree.
+//! Status of a refund: its state, and who pays it next. It is derived from the records, so that the
+//! ledger's rules, the leader and every list agree.
 
 use super::Payment;
 use super::obstacle::{Obstacle, Remedy};

@@ -63,10 +63,10 @@ impl Continuation {
     }
 }
 
-/// Money that went back to a buyer, and the command that records it again.
+/// A transfer to a buyer, and the command that records it, or its failure, again.
 pub(super) struct Returned {
     pub(super) payment: PaymentName,
-    reference: SettlementReference,
+    pub(super) reference: SettlementReference,
     /// The amount that must be due, unless the command can pay a part.
     pub(super) amount: Option<Rupiah>,
     pub(super) command: Command,
@@ -92,6 +92,8 @@ pub(super) struct Evidence {
     pub(super) reversals: Vec<Returned>,
     /// The same for payouts: a `RecordPayout`, or a `RecordLostPayout` for one by hand.
     pub(super) payouts: Vec<Returned>,
+    /// The committed `FailTransfer` commands.
+    pub(super) failures: Vec<Returned>,
     /// The terms of each discarded restore. One from before feature level 2 has the defaults.
     pub(super) restores: Vec<RecoveryTerms>,
     /// The old cluster's latest known leases.
@@ -225,6 +227,7 @@ impl Evidence {
                     let stands = |it: &Returned| it.payment != failed.payment || it.reference != failed.failure.reference;
                     self.reversals.retain(stands);
                     self.payouts.retain(stands);
+                    self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
                 }
             }
             (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {

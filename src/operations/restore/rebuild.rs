@@ -213,7 +213,10 @@ impl<'a> Rebuild<'a> {
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
         }
-        // A hold would refuse a reversal, and a lost payout needs the recovery.
+        // A hold would refuse a failure or a reversal, and a lost payout needs the recovery.
+        for failed in evidence.failures.iter().filter(|_| has_recovery_rules()) {
+            self.repeat_if_kept(term, failed).await?;
+        }
         for reversal in &evidence.reversals {
             self.repeat_if_due(term, reversal).await?;
         }
@@ -233,14 +236,30 @@ impl<'a> Rebuild<'a> {
     /// twice. The kept ledger may refuse it, and it is then only listed.
     async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
         let Returned { payment, amount, command, .. } = returned;
-        let view = self.dir.ledger().view();
-        let (refund, time) = (view.refund(payment).map_err(failure)?, view.totals().map_err(failure)?.ledger_time);
+        let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
         if refund.is_some_and(|refund| refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)) {
-            let body = EntryBody::Commands(CommandBatch::new(time, vec![command.clone()]));
-            let entry = CommittedEntry { position: LogPosition { term, index: self.end() }, body };
-            self.dir.ledger().apply(vec![entry]).await.map_err(failure)?;
+            self.repeat(term, command).await?;
         }
         Ok(())
+    }
+
+    /// Repeats the discarded failure of a transfer that the kept ledger counts as paid, so that its
+    /// buyer is not left without the money.
+    async fn repeat_if_kept(&self, term: u64, failed: &Returned) -> Result<(), Failure> {
+        let view = self.dir.ledger().view();
+        let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };
+        let by_hand = view.refund(&payment.name).map_err(failure)?.map(|it| it.payouts_by_hand(&payment)).unwrap_or_default();
+        if payment.has_reversal(&failed.reference) || by_hand.iter().any(|it| it.settlement.reference == failed.reference) {
+            self.repeat(term, &failed.command).await?;
+        }
+        Ok(())
+    }
+
+    async fn repeat(&self, term: u64, command: &Command) -> Result<(), Failure> {
+        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        let body = EntryBody::Commands(CommandBatch::new(time, vec![command.clone()]));
+        let entry = CommittedEntry { position: LogPosition { term, index: self.end() }, body };
+        self.dir.ledger().apply(vec![entry]).await.map(drop).map_err(failure)
     }
 
     async fn append_commands(&self, term: u64, commands: &[Command]) -> Result<(), Failure> {

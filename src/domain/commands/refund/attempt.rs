@@ -19,7 +19,7 @@ impl Owed {
         if payout.obstacle == Some(obstacle) {
             return Ok(Self::replayed(self.step.place));
         }
-        // Only a clerk's `Retry` takes a refund back from whoever may already be paying it.
+        // Only a clerk's `Retry` takes a refund back from a clerk or portal that may be paying it.
         let is_taken_back = match payout.obstacle.map(Obstacle::remedy) {
             Some(Remedy::Clerk) => true,
             Some(Remedy::Destination) => obstacle.remedy() == Remedy::Retry,

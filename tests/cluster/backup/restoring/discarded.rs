@@ -73,12 +73,13 @@ fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
 }
 
 #[test]
-fn discarded_payout_that_bounced_is_neither_repeated_nor_listed() {
+fn payout_that_bounced_in_the_discarded_writes_is_due_and_not_listed() {
     let (mut old, folder) = (one_node(), Folder::new());
-    let orders = [(); 3].map(|()| sold(&old, "CPN"));
+    let orders = [(); 4].map(|()| sold(&old, "CPN"));
     let refunds =
         orders.each_ref().map(|it| old.json(None, &["order", "void", text(it, "order_id"), "--yes"])["refund_idr"].to_string());
-    let ([bounced, paid_again, reversed], amount) = (orders.each_ref().map(|order| text(order, "paid_by")), &refunds[0]);
+    let ([bounced, paid_again, reversed, kept], amount) = (orders.each_ref().map(|order| text(order, "paid_by")), &refunds[0]);
+    old.json(None, &["refund", "settle", kept, "--amount-idr", amount, "--reference", "t-0"]);
     let through = applied(&old).to_string();
     for payment in [bounced, paid_again] {
         old.json(None, &["refund", "settle", payment, "--amount-idr", amount, "--reference", "t-1"]);
@@ -87,7 +88,7 @@ fn discarded_payout_that_bounced_is_neither_repeated_nor_listed() {
         None,
         &["payment", "reverse", reversed, "--kind", "refund", "--reference", "r-1", "--amount-idr", amount, "--yes"],
     );
-    for payment in [bounced, paid_again, reversed] {
+    for payment in [bounced, paid_again, reversed, kept] {
         old.json(None, &["refund", "bounce", payment, "--yes"]);
     }
     old.json(None, &["refund", "settle", paid_again, "--amount-idr", amount, "--reference", "t-2"]);
@@ -101,6 +102,9 @@ fn discarded_payout_that_bounced_is_neither_repeated_nor_listed() {
     let new = started(new);
     new.json(None, &["recover", "finish", "--payouts", text(&restored, "payouts_file")]);
     let due = new.json(None, &["refund", "list"]);
-    assert_eq!(due.as_array().unwrap().iter().map(|refund| text(refund, "payment")).collect::<Vec<_>>(), [bounced, reversed]);
+    assert_eq!(
+        due.as_array().unwrap().iter().map(|refund| text(refund, "payment")).collect::<Vec<_>>(),
+        [bounced, reversed, kept]
+    );
     assert_eq!(new.json(None, &["payment", "get", paid_again])["reference"], "t-2");
 }
