@@ -323,7 +323,7 @@ fn a_series() -> Series {
         recovery: Default::default(),
         first_number: crate::domain::StampNumber::new(1).unwrap(),
         capacity: 0,
-        face_value: crate::domain::Rupiah::from_idr(10_000),
+        face_value: Rupiah::from_idr(10_000),
         payment_window_ms: 1,
         key_check: [0; 8],
         issued: 0,

@@ -137,7 +137,7 @@ impl World {
         let recovery = [RecoveryCommand::Begin(RecoveryTerms::default()).into(), RecoveryCommand::Finish.into()];
         let opening = [open_series(0), open_series(1), RefundCommand::SetPolicy(policy).into(), place_order(ORDER)];
         let commands = opening.into_iter().chain([paid(ORDER, seed % 3 * 2_500)]);
-        commands.chain(recovery.into_iter().filter(|_| seed % 2 == 0)).for_each(|command| world.execute(&command));
+        commands.chain(recovery.into_iter().filter(|_| seed.is_multiple_of(2))).for_each(|command| world.execute(&command));
         world
     }
 
