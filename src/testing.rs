@@ -13,12 +13,14 @@ pub use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, 
 pub use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 pub use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
 pub use crate::domain::payment::status::{Payer, RefundContext, RefundState, RefundStatus};
+pub use crate::domain::payment::waits::Waits;
 pub use crate::domain::recovery::{
     LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
     RecoveryTerms, SaleEffects, SerialLeases,
 };
 pub use crate::domain::series::recovery::SeriesRecovery;
 pub use crate::domain::stamping::recovery::{Origin, StampingRecovery};
+use crate::domain::{Command, PaymentName};
 pub use crate::input::metrics_page::MetricsPage;
 pub use crate::storage::log::integrity::RepairPolicy;
 use crate::storage::{LedgerScan, StorageError};
@@ -30,4 +32,15 @@ pub use crate::transport::gateways::testing::serve_with_snap_keys;
 /// A record could not be read.
 pub fn index_faults(scan: &LedgerScan) -> Result<Vec<String>, StorageError> {
     Ok(scan.index_faults()?.iter().map(ToString::to_string).collect())
+}
+
+/// Builds the command of a refund's step, as the crate does.
+pub trait StepOf {
+    fn of(self, payment: PaymentName) -> Command;
+}
+
+impl StepOf for RefundStep {
+    fn of(self, payment: PaymentName) -> Command {
+        RefundCommand::Of(payment, self).into()
+    }
 }

@@ -115,8 +115,7 @@ impl From<RefundCommand> for Command {
 
 impl RefundStep {
     /// Returns the command that takes this step for `payment`.
-    #[must_use]
-    pub fn of(self, payment: PaymentName) -> Command {
+    pub(crate) fn of(self, payment: PaymentName) -> Command {
         RefundCommand::Of(payment, self).into()
     }
 }

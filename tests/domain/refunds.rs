@@ -9,7 +9,7 @@ use stampede::domain::{
 };
 use stampede::testing::{
     Channel, ManualEntry, Obstacle, PaidOut, Payer, RecoveryCommand, RecoveryTerms, RefundCommand, RefundContext, RefundPolicy,
-    RefundState, RefundStep,
+    RefundState, RefundStep, StepOf as _,
 };
 
 use crate::support::*;
@@ -333,6 +333,7 @@ fn link_needs_an_obstacle_and_the_orders_own_portal() {
 
     // A key that Xendit never took is used again, and one that it took is not.
     books.does([by(Role::Portal, "toko", start_link(1, 1)), fail_attempt(1, Obstacle::LowBalance, None), start_link(2, 1)]);
+    assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Portal, None));
     books.does([accept(2, Channel::Link(1), "l1"), fail_attempt(2, Obstacle::LinkFailed, Some("l1"))]);
     books.refuses(&start_link(3, 1), Refusal::AttemptStale);
     books.does([start_link(3, 2), paid_out(3, PaidOut::Link(2, idr(15_000)), "l2")]);
@@ -386,6 +387,14 @@ fn unconfirmed_bounce_is_not_paid_again_automatically() {
     for id in ["r1", stampede::testing::refund_key(&payment_name("p"), 2).as_str()] {
         books.refuses(&by(Role::Clerk, "sari", fail(id)), Refusal::AttemptOpen);
     }
+}
+
+#[test]
+fn corrected_settlement_waits_for_a_clerk() {
+    let mut books = Books::automatic();
+    books.does([settle("p", 15_000, "typo"), correct("p", 12)]);
+    books.refuses(&start(1), Refusal::RefundNotAutomatic);
+    books.does([settle("p", 15_000, "t")]);
 }
 
 #[test]

@@ -63,7 +63,9 @@ impl Ledger {
 
     /// Makes the refund due again, at the end of the list but with its age. Returns its amount.
     fn undo_settlement(&mut self, place: Place, name: &PaymentName) -> i64 {
-        if self.refunds[name].settled.as_ref().is_some_and(|(reference, _)| self.paid_links(name).contains(reference)) {
+        let is_link =
+            self.refunds[name].settled.as_ref().is_some_and(|(reference, _)| self.paid_links(name).contains(reference));
+        if is_link || self.is_automatic(name) {
             self.change_progress(name, Progress::leave_to_clerk);
         }
         let refund = self.refunds.get_mut(name).expect("looked up by the caller");

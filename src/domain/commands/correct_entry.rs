@@ -64,8 +64,9 @@ pub(super) fn decide<V: LedgerView>(
         None => undo_payment(view, step, &mut records, &mut correction)?,
         Some(_) if !is_settlement => return refused(Refusal::RefundSettled),
         Some(mut refund) => {
-            // Xendit has confirmed that link's payout, so it is not repeated on one clerk's word.
-            if refund.settled.as_ref().is_some_and(|it| records.payment.paid_links.contains(&it.reference)) {
+            // The money may have left all the same, so the leader does not pay it on its own.
+            let is_link = refund.settled.as_ref().is_some_and(|it| records.payment.paid_links.contains(&it.reference));
+            if is_link || records.totals.payouts.policy.covers(&name.gateway) {
                 refund.payout.obstacle = Some(Obstacle::PayoutBounced);
             }
             (correction.undone, correction.amount) = (Undone::Settlement, refund.amount);

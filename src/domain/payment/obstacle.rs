@@ -54,7 +54,7 @@ obstacles! {
     LinkFailed "link_failed" Destination "the last payout link expired, or its transfer failed";
     NotConfirmed "not_confirmed" Clerk "the gateway does not confirm that it received this payment";
     BooksDiffer "books_differ" Clerk "the gateway has returned money that the ledger does not know: reconcile first";
-    PayoutBounced "payout_bounced" Clerk "its payout came back, so a clerk must check the destination";
+    PayoutBounced "payout_bounced" Clerk "its payout came back or was corrected, so a clerk must check it first";
     Abandoned "abandoned" Clerk "a clerk has abandoned the last attempt";
     Claimed "claimed" Derived "a clerk is paying it by hand";
     RecoveryOpen "recovery_open" Derived "it is held until the recovery after a restore is finished";
@@ -69,6 +69,12 @@ impl Obstacle {
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|obstacle| obstacle.name() == name)
+    }
+
+    /// Whether the gateway may have paid the refund already, or never received its money.
+    #[must_use]
+    pub const fn is_doubt(self) -> bool {
+        matches!(self, Self::NotConfirmed | Self::BooksDiffer | Self::Abandoned)
     }
 
     /// Whether a command may carry it, and a refund may store it.

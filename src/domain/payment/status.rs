@@ -3,6 +3,7 @@
 
 use super::Payment;
 use super::obstacle::{Obstacle, Remedy};
+use super::payout::Channel;
 use super::refund::{Refund, RefundReason};
 use super::refund_policy::Payouts;
 use crate::domain::names::LedgerTime;
@@ -71,7 +72,7 @@ impl RefundStatus {
     /// Whether a list of refunds to pay by hand may offer it.
     #[must_use]
     pub fn is_payable_by_hand(&self) -> bool {
-        self.payer == Payer::Clerk && self.state != RefundState::InFlight
+        self.payer == Payer::Clerk && self.state != RefundState::InFlight && !self.obstacle.is_some_and(Obstacle::is_doubt)
     }
 }
 
@@ -101,8 +102,10 @@ impl RefundContext {
     pub fn status_without_dry_run(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
         let (state, (payer, obstacle)) = if refund.settled.is_some() {
             (RefundState::Paid, (Payer::Nobody, None))
-        } else if refund.payout.open_attempt().is_some() {
-            (RefundState::InFlight, (Payer::Leader, None))
+        } else if let Some(attempt) = refund.payout.open_attempt() {
+            // Only the portal has the address with which a link's request can be repeated.
+            let is_unanswered_link = attempt.channel != Channel::Refund && attempt.reference.is_none();
+            (RefundState::InFlight, (if is_unanswered_link { Payer::Portal } else { Payer::Leader }, None))
         } else if refund.payout.claim.is_some() {
             (RefundState::InFlight, (Payer::Clerk, Some(Obstacle::Claimed)))
         } else {

@@ -9,7 +9,7 @@ use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{CommandBatch, codec};
 use stampede::testing::{
     Channel, LeaseChange, LostSale, LostStamping, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand,
-    RecoveryTerms, RefundCommand, RefundPolicy, RefundStep,
+    RecoveryTerms, RefundCommand, RefundPolicy, RefundStep, StepOf as _,
 };
 
 use super::audit_record;

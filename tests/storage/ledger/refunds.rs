@@ -12,7 +12,7 @@ use stampede::storage::offline::violations_on_disk;
 use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec};
 use stampede::testing::{
     Channel, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand, RecoveryTerms, RefundCommand, RefundPolicy,
-    RefundStep,
+    RefundStep, StepOf as _,
 };
 
 use super::contents;

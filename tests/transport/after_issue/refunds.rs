@@ -12,7 +12,7 @@ use stampede::proto::admin::{
     SetRefundPolicyRequest, SettleRefundRequest, TransferRequest, WatchLedgerRequest,
 };
 use stampede::proto::v1::{self, RefundPayer as Payer, RefundState as State};
-use stampede::testing::{Channel, Obstacle, PaidOut, RefundStep, link_key, refund_key};
+use stampede::testing::{Channel, Obstacle, PaidOut, RefundStep, StepOf as _, link_key, refund_key};
 use tonic::{Code, Request, Status};
 
 use super::{buy, id};
@@ -134,9 +134,7 @@ async fn list_to_pay_from_has_only_what_nobody_else_pays() {
         node.admin.list_refunds_due(ListRefundsDueRequest { page_size: 1, page_token }).await.unwrap().into_inner()
     };
     let first = page(String::new()).await;
-    let second = page(first.next_page_token.clone()).await;
-    assert_eq!((ids(&first.refunds), first.refunds_skipped), (vec!["unconfirmed"], 5));
-    assert_eq!((ids(&second.refunds), second.refunds_skipped, second.next_page_token.as_str()), (vec!["bounced"], 0, ""));
+    assert_eq!((ids(&first.refunds), first.refunds_skipped, first.next_page_token.as_str()), (vec!["bounced"], 6, ""));
 
     let of_clerks = ListRefundsRequest { payers: vec![Payer::Clerk.into()], ..Default::default() };
     let (in_flight, off) = (vec![State::InFlight.into()], RefundPolicy::default());

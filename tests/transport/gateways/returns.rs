@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
 use stampede::domain::{Command, OrderId, ReversalKind, ReversedAmount};
-use stampede::testing::{RefundStep, refund_key};
+use stampede::testing::{RefundStep, StepOf as _, refund_key};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};

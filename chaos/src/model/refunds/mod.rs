@@ -146,7 +146,7 @@ impl Ledger {
         self.hold_on_payout(name).map_or(Ok(()), |(_, reason)| Err(reason))
     }
 
-    fn is_automatic(&self, name: &PaymentName) -> bool {
+    pub(super) fn is_automatic(&self, name: &PaymentName) -> bool {
         let RefundPolicy { midtrans, xendit, .. } = self.payouts.policy;
         (midtrans && name.gateway == "midtrans") || (xendit && name.gateway == "xendit")
     }
@@ -173,7 +173,9 @@ impl Ledger {
 
     /// Whether the list of refunds to pay by hand offers this one, which is due.
     pub(crate) fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
-        self.progress(name).refusal_while_in_flight().is_none() && self.next_payer(name).0 == RefundPayer::Clerk
+        let (payer, obstacle) = self.next_payer(name);
+        let is_doubtful = ["not_confirmed", "books_differ", "abandoned"].contains(&obstacle);
+        self.progress(name).refusal_while_in_flight().is_none() && payer == RefundPayer::Clerk && !is_doubtful
     }
 
     /// What a node must show of the payout of this payment's refund, which exists.
@@ -181,8 +183,9 @@ impl Ledger {
         let progress = self.progress(name);
         let (state, (payer, obstacle)) = if self.refunds[name].settled.is_some() {
             (RefundState::Paid, (RefundPayer::Nobody, ""))
-        } else if progress.open_attempt().is_some() {
-            (RefundState::InFlight, (RefundPayer::Automatic, ""))
+        } else if let Some(attempt) = progress.open_attempt() {
+            let awaits_portal = attempt.link > 0 && attempt.reference.is_empty();
+            (RefundState::InFlight, (if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic }, ""))
         } else if progress.claim.is_some() {
             (RefundState::InFlight, (RefundPayer::Clerk, "claimed"))
         } else {

@@ -141,6 +141,7 @@ fn policy_decides_who_pays() {
         (policy(3, |_| {}), "Due Automatic", false),
         (defer(0, "window_closed"), "NeedsDestination Portal window_closed", false),
         (policy(4, |it| it.payout_links = false), "Due Clerk window_closed", true),
+        (defer(0, "books_differ"), "Due Clerk books_differ", false),
         (step(RefundStep::OpenDispute("d".into())), "Due Nobody disputed", false),
     ] {
         story.runs(&[(request.clone(), "done"), (request, "again")]);

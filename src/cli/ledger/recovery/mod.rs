@@ -37,6 +37,7 @@ pub(crate) enum AfterRestoreCommand {
     /// Record the refunds that the lost history paid out, and then release the held refunds
     ///
     /// Give the bank's list of all transfers to buyers from before the recovery point until now.
+    /// If automatic refunds were ever on, also give the gateways' lists of refunds and payout links.
     /// Those that the ledger has change nothing. If one is pending or cannot be recorded, the
     /// recovery stays open, and the command exits with 12. It is safe to repeat.
     #[command(after_help = examples!(

@@ -14,6 +14,7 @@ use crate::cli::ledger::payment::{self, PaymentArgs, confirm};
 use crate::cli::ledger::{has_reason, recovery};
 use crate::cli::output::{self, counted, note, rupiah};
 use crate::domain::SettlementReference;
+use crate::domain::payment::obstacle::Obstacle;
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
@@ -92,7 +93,15 @@ async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<V
     let (filter, mut wanted) = (args.resolve(global).await?, Vec::new());
     let of_clerks = ListRefundsRequest { payers: vec![RefundPayer::Clerk.into()], ..ListRefundsRequest::default() };
     let take = |refund: Refund| {
-        if filter.matches(&refund) && batch_of(&refund).is_none_or(|claimed| claimed == batch) {
+        if filter.matches(&refund) && Obstacle::named(&refund.obstacle).is_some_and(Obstacle::is_doubt) {
+            let name = refund.payment.unwrap_or_default();
+            note!(
+                "left out {}/{}: {}; claim it by name once you have checked",
+                name.gateway,
+                name.payment_id,
+                refund.explanation
+            );
+        } else if filter.matches(&refund) && batch_of(&refund).is_none_or(|claimed| claimed == batch) {
             wanted.push((refund.claim.is_none(), request(&refund, batch)));
         }
     };

@@ -196,7 +196,7 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
         let (bound, scope) =
             (if printed.has_more { "at least " } else { "" }, if filter.matches_all() { "" } else { " before the filter" });
         note!(
-            "left out{scope}: {bound}{}, claimed, disputed or paid automatically; --all lists them",
+            "left out{scope}: {bound}{}, claimed, disputed, in doubt or paid automatically; --all lists them",
             counted(skipped, "refund")
         );
     }

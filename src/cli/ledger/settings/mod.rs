@@ -46,7 +46,7 @@ pub(crate) struct SetArgs {
     void_window: Option<Duration>,
     /// Version of the void policy to create; defaults to the next one. To retry safely, pass the
     /// same version and terms
-    #[arg(long, requires_all = ["void_refund_percent", "void_window"])]
+    #[arg(long, group = "change", requires_all = ["void_refund_percent", "void_window"])]
     version: Option<u32>,
     #[command(flatten)]
     refunds: refunds::RefundArgs,
