@@ -12,7 +12,7 @@ use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::payout::{Attempt, AttemptState, Channel};
 use crate::domain::payment::refund_command::{PaidOut, RefundStep};
 use crate::domain::payment::status::{Payer, RefundContext};
-use crate::domain::{Payment, Refund, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::domain::{Payment, Refund, RefundReason, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
 use crate::input::gateway::Source;
 use crate::limits;
 
@@ -57,6 +57,9 @@ impl Records {
     /// gateway does not have the payment. `is_overdue` says that no request of the open attempt
     /// could still arrive when the look-up began.
     pub(super) fn plan(&self, statement: Option<&Statement>, is_overdue: bool) -> Option<RefundStep> {
+        if statement.is_some_and(|statement| self.awaits_its_order(statement)) {
+            return self.defer(Obstacle::BooksDiffer);
+        }
         if let Some(step) = statement.and_then(|statement| self.adopt(statement)) {
             return Some(step);
         }
@@ -81,6 +84,15 @@ impl Records {
             None if attempt.sends >= limits::REFUND_SENDS_MAX => fail(attempt, Obstacle::NotReceived, None),
             None => RefundStep::Resend { number: attempt.number, sends: attempt.sends },
         })
+    }
+
+    /// Whether the payment arrived ahead of its lost order, and a part of it has gone back. That was
+    /// the refund of a void. Recording it now would keep the payment from its order, and leave the
+    /// rest due.
+    fn awaits_its_order(&self, statement: &Statement) -> bool {
+        let is_early = self.context.is_recovery_open && self.refund.reason == RefundReason::OrderUnknown;
+        let is_part = statement.returned > self.reversed() && statement.returned < self.payment.amount;
+        is_early && is_part && self.open().is_none()
     }
 
     /// Returns a step that records the first of our transfers whose state the ledger lacks.

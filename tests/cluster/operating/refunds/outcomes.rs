@@ -173,6 +173,8 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     shop.cluster.json(None, &["backup", "create", target]);
     shop.turn_on(&[]);
     parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
+    let lost_part = shop.owe_part("t-lost", "qris", &[]);
+    shop.assert_paid_once("t-lost", lost_part);
     until("the second attempt is pending", || shop.gateways.books().paid("py-pending") == [AMOUNT]);
     shop.cluster.kill(1);
 
@@ -191,7 +193,15 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     assert_eq!(shop.until("py-pending", "/state", "in_flight")["attempt"]["number"], 2);
     shop.gateways.books().refund("py-pending", 1)["status"] = "SUCCEEDED".into();
     shop.assert_paid_once("py-pending", AMOUNT);
-    assert_eq!(shop.gateways.books().requests.len(), 4);
+
+    // A payment that overtakes its lost order still issues it, although its void was refunded.
+    let order = shop.gateways.books().charges["t-lost"].order.clone();
+    shop.record("t-lost", &order, 10_000);
+    assert_eq!(shop.until("t-lost", "/state", "due")["reason"], "order_unknown");
+    until("the leader has looked it up", || shop.cluster.log(1).contains("books_differ"));
+    shop.rest("/v1/orders", Some(&json!({"order_id": order, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1})));
+    until("the payment issues its order", || shop.payment("t-lost")["refund"].is_null());
+    assert_eq!(shop.gateways.books().requests.len(), 5);
 }
 
 #[test]

@@ -152,7 +152,8 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
     }
 }
 
-/// Its buyer may have cancelled the order meanwhile, and another payment may have issued it.
+/// Its buyer may have cancelled the order meanwhile, and another payment may have issued it. A
+/// payment that the lost history refunded in full has nothing left to buy stamps with.
 fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut Finding) {
     let Some(orders) = &ending.orders else { return finding.mark_inconclusive("no replica was scanned") };
     let mut early = 0;
@@ -160,6 +161,9 @@ fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut 
         let (order, price_idr) = payment.subject;
         let is_placed = |placed: &&observed::Write<i64>| placed.subject == price_idr && placed.was_executed_in(&ending.open);
         let Some(placed) = seen.placings.get(&order).filter(is_placed) else { continue };
+        if seen.refunded_before.contains(&payment.subject) {
+            continue;
+        }
         early += 1;
         if !matches!(orders.get(&order), Some(OrderState::Issued | OrderState::Voided | OrderState::Cancelled)) {
             finding.violated(&[payment.op, placed.op], Some(placed.log_index), || {

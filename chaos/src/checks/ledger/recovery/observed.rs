@@ -6,7 +6,7 @@ use crate::history::{
     Digest, Invoke, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer,
     Record, Request, Return, Text, WriteAnswer, Written,
 };
-use crate::util::hash::Map;
+use crate::util::hash::{Map, Set};
 
 /// An acknowledged write.
 pub(super) struct Write<T> {
@@ -88,6 +88,8 @@ pub(super) struct Observed {
     pub(super) books: Map<PaymentName, Booked>,
     /// The provider paid a refund at a node's request.
     pub(super) has_automatic_payouts: bool,
+    /// The payments that it refunded in full before the restore, by their orders and amounts.
+    pub(super) refunded_before: Set<(OrderId, i64)>,
 }
 
 impl Observed {
@@ -97,7 +99,7 @@ impl Observed {
         for record in records {
             match record {
                 Record::Invoke(invoke) => drop(calls.insert(invoke.op, invoke)),
-                Record::Provider(event) => seen.book(event),
+                Record::Provider(event) => seen.book(event, restored_ns),
                 // A late response may still follow.
                 Record::Return(Return { outcome: Outcome::Unknown { .. }, .. }) => {}
                 Record::Return(answer) | Record::LateReturn(answer) => {
@@ -112,7 +114,7 @@ impl Observed {
         seen
     }
 
-    fn book(&mut self, ProviderEvent { payment, order, amount_idr, step, .. }: ProviderEvent) {
+    fn book(&mut self, ProviderEvent { payment, order, amount_idr, step, at_ns }: ProviderEvent, restored_ns: u64) {
         let booked = self.books.entry(payment).or_insert_with(|| Booked { order, ..Booked::default() });
         match step {
             ProviderStep::ChargeAccepted => booked.charged_idr += amount_idr,
@@ -120,6 +122,8 @@ impl Observed {
             ProviderStep::TransferPaid { reference } => {
                 booked.payouts.push((reference, amount_idr));
                 self.has_automatic_payouts = true;
+                self.refunded_before
+                    .extend((at_ns < restored_ns && amount_idr == booked.charged_idr).then_some((order, amount_idr)));
             }
             ProviderStep::TransferFailed { reference } => booked.payouts.retain(|(paid, _)| *paid != reference),
             _ => {}

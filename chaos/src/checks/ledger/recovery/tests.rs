@@ -140,6 +140,16 @@ fn early_payment_ends_in_a_refund() {
 }
 
 #[test]
+fn early_payment_may_miss_its_order_only_if_all_of_it_was_refunded() {
+    let refund = |run: &mut Run, amount_idr| {
+        run.books.push((amount_idr, ProviderStep::TransferPaid { reference: "r".into() }));
+        run.ending.orders = Some([(ORDER, OrderState::Expired)].into_iter().collect());
+    };
+    assert_violated("placed again but never issued", |run| refund(run, AMOUNT_IDR / 2));
+    assert_eq!(finding_after(|run| refund(run, AMOUNT_IDR)).violations, 0);
+}
+
+#[test]
 fn reported_loss_is_too_low() {
     let report = |run: &mut Run, certain_loss_idr, possible_loss_idr| {
         run.calls.extend([stamp(121, 17, 3, "third"), stamp(122, 18, 4, "fourth")]);
