@@ -161,10 +161,10 @@ fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut 
         let (order, price_idr) = payment.subject;
         let is_placed = |placed: &&observed::Write<i64>| placed.subject == price_idr && placed.was_executed_in(&ending.open);
         let Some(placed) = seen.placings.get(&order).filter(is_placed) else { continue };
+        early += 1;
         if seen.refunded_before.contains(&payment.subject) {
             continue;
         }
-        early += 1;
         if !matches!(orders.get(&order), Some(OrderState::Issued | OrderState::Voided | OrderState::Cancelled)) {
             finding.violated(&[payment.op, placed.op], Some(placed.log_index), || {
                 format!("a payment arrived ahead of order {}, which was placed again but never issued", order_text(order))

@@ -144,9 +144,10 @@ fn early_payment_may_miss_its_order_only_if_all_of_it_was_refunded() {
     let refund = |run: &mut Run, amount_idr| {
         run.books.push((amount_idr, ProviderStep::TransferPaid { reference: "r".into() }));
         run.ending.orders = Some([(ORDER, OrderState::Expired)].into_iter().collect());
+        run.ending.reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
     };
     assert_violated("placed again but never issued", |run| refund(run, AMOUNT_IDR / 2));
-    assert_eq!(finding_after(|run| refund(run, AMOUNT_IDR)).violations, 0);
+    assert_clean(|run| refund(run, AMOUNT_IDR));
 }
 
 #[test]
