@@ -86,9 +86,9 @@ impl Records {
         })
     }
 
-    /// Whether the payment arrived ahead of its lost order, and a part of it has gone back. That was
-    /// the refund of a void. Recording it now would keep the payment from its order, and leave the
-    /// rest due.
+    /// Whether the payment arrived ahead of its lost order, and a part of it has gone back. That
+    /// was the refund of a void. Recording it now would keep the payment from its order, and leave
+    /// the rest due.
     fn awaits_its_order(&self, statement: &Statement) -> bool {
         let is_early = self.context.is_recovery_open && self.refund.reason == RefundReason::OrderUnknown;
         let is_part = statement.returned > self.reversed() && statement.returned < self.payment.amount;
