@@ -22,7 +22,7 @@ use crate::domain::{Command, Payment, PaymentName, Reversal, ReversalKind, Rever
 use crate::transport::gateways::ReportedReversal;
 
 const LISTED_PREFIX: &str = "midtrans.";
-/// Of the digest that replaces a key which the ledger cannot store.
+/// Length of the digest that replaces a key which the ledger cannot store.
 const DIGEST_DIGITS: usize = 40;
 
 /// Returns the reference under which the ledger records the refund that has this `refund_key`.

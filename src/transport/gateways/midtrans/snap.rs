@@ -227,8 +227,8 @@ pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> R
     Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal: None })
 }
 
-/// Returns the members that SNAP requires of a response. Its code is the HTTP status, the number
-/// of the service and a case.
+/// Returns the members that SNAP requires of a response. Its response code joins the HTTP status,
+/// the service code and a case code.
 pub(in crate::transport::gateways) fn response_members(service: SnapService, status: StatusCode, request: &[u8]) -> Value {
     let number = match service {
         SnapService::Debit => 56,

@@ -1,0 +1,144 @@
+//! The payout of refunds: the books and the commands that its tests share. Order 1 is for two
+//! stamps at Rp10,000 each.
+
+mod attempts;
+mod clerks;
+mod failed_transfers;
+
+use stampede::domain::ReversedAmount::{self, Whole};
+use stampede::domain::invariants::violations;
+use stampede::domain::{
+    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place, Refusal, Reply, Role,
+    Rupiah, SettlementReference, apply_at_level,
+};
+use stampede::testing::{
+    Channel, ManualEntry, Obstacle, PaidOut, Payer, RecoveryCommand, RecoveryTerms, RefundCommand, RefundContext, RefundPolicy,
+    RefundState, RefundStep, StepOf as _,
+};
+
+use crate::support::*;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// A ledger whose first command after the opening ones has log index 10.
+struct Books {
+    ledger: MemoryLedger,
+    next_index: u64,
+    now_ms: u64,
+}
+
+impl Books {
+    #[track_caller]
+    fn of(commands: impl IntoIterator<Item = Command>) -> Self {
+        let mut books = Self { ledger: MemoryLedger::default(), next_index: 7, now_ms: 1 };
+        books.does([open("A24", 100, 20), place(1, "toko.ani", "A24", 2), place(2, "budi", "A24", 2)]);
+        books.does(commands);
+        books
+    }
+
+    /// Payment `p` is due in full, because it is Rp15,000.
+    fn automatic() -> Self {
+        Self::of([pay("p", 1, 15_000), policy(1, |_| {})])
+    }
+
+    fn run(&mut self, command: &Command) -> Reply {
+        let reply = execute(&mut self.ledger, self.next_index, self.now_ms, command);
+        self.next_index += 1;
+        assert_eq!(violations(&self.ledger), [], "after {command:?}");
+        reply
+    }
+
+    #[track_caller]
+    fn does(&mut self, commands: impl IntoIterator<Item = Command>) {
+        for command in commands {
+            let reply = self.run(&command);
+            assert!(!reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)), "{command:?}: {reply:?}");
+        }
+    }
+
+    #[track_caller]
+    fn refuses(&mut self, command: &Command, refusal: Refusal) {
+        assert_eq!(self.run(command).outcome, Outcome::Refused(refusal));
+    }
+
+    #[track_caller]
+    fn replays(&mut self, command: &Command) {
+        let reply = self.run(command);
+        assert!(reply.replayed, "{reply:?}");
+    }
+
+    /// Issued value, fees, held, due, refunded, reversed and lost.
+    fn sums(&self) -> [u64; 7] {
+        let Ok(all) = self.ledger.totals();
+        [all.issued_value(), all.fees, all.held, all.refund_due(), all.refunded, all.reversed, all.lost].map(Rupiah::as_idr)
+    }
+
+    fn status(&self, id: &str) -> (RefundState, Payer, Option<Obstacle>) {
+        let (Ok(totals), name) = (self.ledger.totals(), payment_name(id));
+        let context = RefundContext {
+            payouts: totals.payouts,
+            is_recovery_open: totals.recovery.open.is_some(),
+            now: LedgerTime(self.now_ms),
+        };
+        let status = context.status(self.ledger.peek_refund(&name).unwrap(), self.ledger.peek_payment(&name).unwrap());
+        (status.state, status.payer, status.obstacle)
+    }
+}
+
+const fn idr(amount: u64) -> Rupiah {
+    Rupiah::from_idr(amount)
+}
+
+const fn part(amount: u64) -> ReversedAmount {
+    ReversedAmount::Part(idr(amount))
+}
+
+fn reference(text: &str) -> SettlementReference {
+    SettlementReference::new(text).unwrap()
+}
+
+fn by(role: Role, name: &str, command: Command) -> Command {
+    command.given_by(Caller::new(role, name, Credential::ApiKey).unwrap())
+}
+
+fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Command {
+    let mut policy = RefundPolicy { version, midtrans: true, daily_cap: idr(100_000), ..RefundPolicy::default() };
+    change(&mut policy);
+    RefundCommand::SetPolicy(policy).into()
+}
+
+fn of_p(step: RefundStep) -> Command {
+    step.of(payment_name("p"))
+}
+
+fn start(number: u32) -> Command {
+    of_p(RefundStep::Start { number, channel: Channel::Refund, amount: idr(15_000) })
+}
+
+fn start_link(number: u32, link: u32) -> Command {
+    of_p(RefundStep::Start { number, channel: Channel::Link(link), amount: idr(15_000) })
+}
+
+fn accept(number: u32, channel: Channel, id: &str) -> Command {
+    of_p(RefundStep::Accept { number, channel, amount: idr(15_000), reference: reference(id) })
+}
+
+fn fail_attempt(number: u32, obstacle: Obstacle, id: Option<&str>) -> Command {
+    of_p(RefundStep::Fail { number, sends: 1, obstacle, reference: id.map(reference) })
+}
+
+fn paid_out(number: u32, paid: PaidOut, id: &str) -> Command {
+    of_p(RefundStep::RecordPayout { number, paid, reference: reference(id) })
+}
+
+fn fail(id: &str) -> Command {
+    of_p(RefundStep::FailTransfer { reference: reference(id) })
+}
+
+fn claim(batch: &str) -> Command {
+    of_p(RefundStep::Claim { batch: reference(batch) })
+}
+
+fn defer(obstacle: Obstacle) -> Command {
+    of_p(RefundStep::Defer { attempts: 0, obstacle })
+}
