@@ -69,6 +69,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Diff { a, b, output } => {
             print_runs([runs::find(&a), runs::find(&b)], |[a, b]| runs::diff::render(a, b, output.output))
         }
+        Command::Export { run } => runs::find(&run).map_or_else(|error| Ok(usage(&error)), |run| cli::export::run(&run)),
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {

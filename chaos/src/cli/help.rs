@@ -25,6 +25,20 @@ pub(super) const SHOW_EXAMPLES: &str = "Examples:
   # Print the results of another run for a script
   stampede-chaos show runs/monday --output json";
 
+pub(super) const EXPORT: &str = "Each call has its client, request, response, start, end and outcome: ok, failed
+(it had no effect) or unknown (it may take effect, even after its end). The last
+line says whether the history is complete. See docs/drills/export.md.
+
+Examples:
+  # Print the history of a run
+  stampede-chaos export runs/monday
+
+Exit codes:
+  0    the export is complete, or its reader closed the pipe
+  2    the history is torn, corrupt or unfinished; its readable part was written
+  3    the run cannot be read, or the output cannot be written
+  64   usage error";
+
 pub(super) const SHRINK_EXAMPLES: &str = "Examples:
   # Spend at most half an hour on a failed run
   stampede-chaos shrink runs/monday --time-max 30min";
@@ -107,7 +121,7 @@ mod tests {
             }
         }
         with_examples.dedup();
-        assert_eq!(with_examples, ["run", "show", "shrink", "plan", "suite", "heal", "stampede-chaos"]);
+        assert_eq!(with_examples, ["run", "show", "export", "shrink", "plan", "suite", "heal", "stampede-chaos"]);
     }
 
     #[test]

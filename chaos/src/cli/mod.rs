@@ -1,5 +1,6 @@
 //! Commands, flags and help text of the drill tool.
 
+pub(crate) mod export;
 pub(crate) mod generate;
 mod help;
 pub(crate) mod run;
@@ -73,6 +74,12 @@ pub(crate) enum Command {
         b: PathBuf,
         #[command(flatten)]
         output: Output,
+    },
+    /// Write a run's calls and faults as JSON lines, for another checker.
+    #[command(after_help = help::EXPORT)]
+    Export {
+        /// The run's folder, or its name in target/drills.
+        run: PathBuf,
     },
     /// Reduce a failed run to the smallest scenario that still fails, and print it.
     #[command(after_help = [help::SHRINK_EXAMPLES, help::SHRINK_EXIT_CODES].join("\n\n"))]

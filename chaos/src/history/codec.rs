@@ -4,7 +4,7 @@
 use prost::Message;
 
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
-use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct, get_bytes, take_optional_group};
+use super::coded::{Coded, Decoded, Malformed, get_bytes, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::live::RealTotals;
 use super::observed::{
@@ -19,6 +19,7 @@ use super::record::{
     ReadAnswer, Receipt, Record, Request, Return, WriteAnswer, Written,
 };
 use super::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed};
+use super::wire::json::{record_enum, record_struct};
 use crate::proto::admin::{RefundCommand, RefundPolicy, SetQuotaRequest};
 use crate::proto::v1::{PresentState, RefundPayer, RefundState};
 
@@ -115,7 +116,7 @@ macro_rules! coded_message {
 }
 coded_message!(PresentState, SetQuotaRequest);
 
-coded_struct! {
+record_struct! {
     Place { log_index, offset }
     PaymentName { gateway, payment_id }
     Invoke { op, at_ns, intended_ns, session, node, purpose, [through_rest] batch, request }
@@ -169,7 +170,7 @@ coded_struct! {
     }
 }
 
-coded_enum! {
+record_enum! {
     Record {
         1 Invoke(invoke), 2 Return(answer), 3 LateReturn(answer), 4 Fault(event), 5 Process(event), 6 Provider(event), 7 Status(sample),
         8 Digest { at_ns, node, log_index, digest }, 9 Phase { at_ns, phase }, 10 MachineSync(sync),

@@ -4,5 +4,6 @@
 mod fixtures;
 
 mod earlier_runs;
+mod export;
 mod mutations;
 mod report_page;

@@ -50,3 +50,21 @@ fn a_released_drill_gets_the_same_verdict_again() {
         assert_same_values("recheck", &outcome(&released), &outcome(&tool::read_json(&verdict)));
     }
 }
+
+#[test]
+fn a_released_drill_is_exported_with_the_calls_that_its_verdict_counted() {
+    for drill in tool::released_drills() {
+        let text = tool::succeed(drill.path(), "export run");
+        let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let released = tool::read_json(&drill.path().join("run/verdict.json"));
+        for kind in ["written", "read", "refused", "not_done", "unknown"] {
+            let calls = lines.iter().filter(|line| line["type"] == "call" && line["response"]["type"] == kind);
+            assert_eq!(json!(calls.count()), released["calls"][kind], "{kind}");
+        }
+        let end = json!({"type": "end", "complete": true, "calls": released["calls"]["total"], "problems": []});
+        assert_eq!(lines.last(), Some(&end));
+        assert!(
+            lines.iter().any(|line| line["type"] == "fault" && line["kind"] == "kill-leader" && line["stage"] == "effective")
+        );
+    }
+}
