@@ -482,10 +482,12 @@ groups:
           description: '{{ $value | humanizePercentage }} of its new orders were shed in the last 5 minutes.'
           runbook_url: runbooks/StampedePortalShed.md
       - alert: StampedeSheddingPayments
+        # Payments also time out during a failover, so time-outs must persist, as for the SLOs.
         expr: |
           sum by (cluster, job) (
             increase(stampede_admission_shed_total{class="confirmation"}[5m])
             or label_replace(increase(stampede_admission_not_in_time_total{class="confirmation"}[5m]), "end", "late", "", "")
+              and on (cluster, job) count_over_time((sum by (cluster, job) (rate(stampede_admission_not_in_time_total{class="confirmation"}[2m])) > 0)[30m:1m]) >= 5
             or increase(stampede_webhook_turned_away_total[5m])
             or label_replace(increase(stampede_webhook_made_room_total[5m]), "end", "given up", "", "")
           ) > 0
@@ -564,22 +566,28 @@ groups:
   # Multiwindow burn-rate alerts (Google SRE Workbook, chapter 5). The long window shows that the
   # burn is significant, the short window that it is still going on. Below 0.05 requests per second
   # there is too little traffic to measure an SLI.
+  # On a quiet cluster, the few seconds of a failover exceed any burn rate for the length of the
+  # short window. So a page also needs five bad minutes among the last thirty. A minute is measured
+  # over two, which is the shortest window at Prometheus' default scrape interval, so trouble that
+  # lasts less than two minutes makes at most four. No alert asks whether a drill is running.
   - name: stampede-alerts-service-levels
     rules:
       - alert: StampedeAvailabilityBurnFast
         expr: |
           (
-            cluster:stampede_calls_failed:ratio_rate1h > 14.4 * 0.0005
-            and cluster:stampede_calls_failed:ratio_rate5m > 14.4 * 0.0005
-            and cluster:stampede_calls_valid:rate1h > 0.05
+            (
+              cluster:stampede_calls_failed:ratio_rate1h > 14.4 * 0.0005
+              and cluster:stampede_calls_failed:ratio_rate5m > 14.4 * 0.0005
+              and cluster:stampede_calls_valid:rate1h > 0.05
+            )
+            or
+            (
+              cluster:stampede_calls_failed:ratio_rate6h > 6 * 0.0005
+              and cluster:stampede_calls_failed:ratio_rate30m > 6 * 0.0005
+              and cluster:stampede_calls_valid:rate6h > 0.05
+            )
           )
-          or
-          (
-            cluster:stampede_calls_failed:ratio_rate6h > 6 * 0.0005
-            and cluster:stampede_calls_failed:ratio_rate30m > 6 * 0.0005
-            and cluster:stampede_calls_valid:rate6h > 0.05
-          )
-        for: 2m
+          and count_over_time((cluster:stampede_calls_failed:ratio_rate2m > 6 * 0.0005)[30m:1m]) >= 5
         labels:
           severity: critical
         annotations:
@@ -609,17 +617,19 @@ groups:
       - alert: StampedeWriteLatencyBurnFast
         expr: |
           (
-            cluster:stampede_writes_slow:ratio_rate1h > 14.4 * 0.01
-            and cluster:stampede_writes_slow:ratio_rate5m > 14.4 * 0.01
-            and cluster:stampede_writes:rate1h > 0.05
+            (
+              cluster:stampede_writes_slow:ratio_rate1h > 14.4 * 0.01
+              and cluster:stampede_writes_slow:ratio_rate5m > 14.4 * 0.01
+              and cluster:stampede_writes:rate1h > 0.05
+            )
+            or
+            (
+              cluster:stampede_writes_slow:ratio_rate6h > 6 * 0.01
+              and cluster:stampede_writes_slow:ratio_rate30m > 6 * 0.01
+              and cluster:stampede_writes:rate6h > 0.05
+            )
           )
-          or
-          (
-            cluster:stampede_writes_slow:ratio_rate6h > 6 * 0.01
-            and cluster:stampede_writes_slow:ratio_rate30m > 6 * 0.01
-            and cluster:stampede_writes:rate6h > 0.05
-          )
-        for: 2m
+          and count_over_time((cluster:stampede_writes_slow:ratio_rate2m > 6 * 0.01)[30m:1m]) >= 5
         labels:
           severity: critical
         annotations:
@@ -649,17 +659,19 @@ groups:
       - alert: StampedeIssueLatencyBurnFast
         expr: |
           (
-            cluster:stampede_issues_slow:ratio_rate1h > 14.4 * 0.001
-            and cluster:stampede_issues_slow:ratio_rate5m > 14.4 * 0.001
-            and cluster:stampede_issues:rate1h > 0.05
+            (
+              cluster:stampede_issues_slow:ratio_rate1h > 14.4 * 0.001
+              and cluster:stampede_issues_slow:ratio_rate5m > 14.4 * 0.001
+              and cluster:stampede_issues:rate1h > 0.05
+            )
+            or
+            (
+              cluster:stampede_issues_slow:ratio_rate6h > 6 * 0.001
+              and cluster:stampede_issues_slow:ratio_rate30m > 6 * 0.001
+              and cluster:stampede_issues:rate6h > 0.05
+            )
           )
-          or
-          (
-            cluster:stampede_issues_slow:ratio_rate6h > 6 * 0.001
-            and cluster:stampede_issues_slow:ratio_rate30m > 6 * 0.001
-            and cluster:stampede_issues:rate6h > 0.05
-          )
-        for: 2m
+          and count_over_time((cluster:stampede_issues_slow:ratio_rate2m > 6 * 0.001)[30m:1m]) >= 5
         labels:
           severity: critical
         annotations:

@@ -30,12 +30,19 @@ groups:
         expr: sum by (cluster, job) (stampede_raft_is_leader)
       - record: cluster:stampede_raft_failure_tolerance:min
         expr: min by (cluster, job) (stampede_raft_failure_tolerance)
+      # Fault tolerance as the leader sees it, or -1 without a leader. A follower does not know
+      # which of the others are down.
+      - record: cluster:stampede_raft_quorum_margin:min
+        expr: |
+          min by (cluster, job) (stampede_raft_failure_tolerance and stampede_raft_is_leader == 1 and stampede_raft_has_leader == 1)
+          or (cluster:stampede_raft_has_leader:max == 0) - 1
       - record: cluster:stampede_raft_term:max
         expr: max by (cluster, job) (stampede_raft_term)
       - record: cluster:stampede_raft_applied_index:max
         expr: max by (cluster, job) (stampede_raft_applied_index)
+      # The followers' 0 would hide the leader's NaN, which stands for a lag that is not known.
       - record: cluster:stampede_raft_replication_lag_entries:max
-        expr: max by (cluster, job, peer) (stampede_raft_replication_lag_entries)
+        expr: max by (cluster, job, peer) (stampede_raft_replication_lag_entries unless on (cluster, job, instance) stampede_raft_is_leader == 0)
       - record: cluster:stampede_raft_leader_changes:increase15m
         expr: max by (cluster, job) (increase(stampede_raft_leader_changes_seen_total[15m]))
 
@@ -133,6 +140,18 @@ groups:
   - name: stampede-availability
     interval: 1m
     rules:
+      - record: cluster:stampede_calls_failed:rate2m
+        expr: |
+          clamp_min(
+            sum by (cluster, job) (rate(grpc_server_handled_total{grpc_type="unary",grpc_service=~"stampede.v1.DocumentService|stampede.v1.IssuanceService|stampede.v1.ReceiptService",grpc_method!="CheckSealing",grpc_code=~"Unavailable|DeadlineExceeded|Internal|Unknown|DataLoss|ResourceExhausted"}[2m]))
+            - sum by (cluster, job) (rate(stampede_stock_exhausted_refusals_total[2m]))
+            - (sum by (cluster, job) (rate(stampede_quota_exceeded_refusals_total[2m])) or 0 * sum by (cluster, job) (rate(stampede_stock_exhausted_refusals_total[2m]))),
+            0
+          )
+      - record: cluster:stampede_calls_valid:rate2m
+        expr: cluster:stampede_calls_failed:rate2m + sum by (cluster, job) (rate(grpc_server_handled_total{grpc_type="unary",grpc_service=~"stampede.v1.DocumentService|stampede.v1.IssuanceService|stampede.v1.ReceiptService",grpc_method!="CheckSealing",grpc_code="OK"}[2m]))
+      - record: cluster:stampede_calls_failed:ratio_rate2m
+        expr: cluster:stampede_calls_failed:rate2m / cluster:stampede_calls_valid:rate2m
       - record: cluster:stampede_calls_failed:rate5m
         expr: |
           clamp_min(
@@ -222,6 +241,12 @@ groups:
   - name: stampede-write-latency
     interval: 1m
     rules:
+      - record: cluster:stampede_writes:rate2m
+        expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service=~"stampede.v1.DocumentService|stampede.v1.IssuanceService|stampede.v1.ReceiptService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RecordSeal|RedeemReceipt"}[2m]))
+      - record: cluster:stampede_writes_slow:ratio_rate2m
+        expr: |
+          1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service=~"stampede.v1.DocumentService|stampede.v1.IssuanceService|stampede.v1.ReceiptService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RecordSeal|RedeemReceipt",le="0.25"}[2m]))
+          / cluster:stampede_writes:rate2m
       - record: cluster:stampede_writes:rate5m
         expr: sum by (cluster, job) (rate(grpc_server_handling_seconds_count{grpc_type="unary",grpc_service=~"stampede.v1.DocumentService|stampede.v1.IssuanceService|stampede.v1.ReceiptService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|StampFromAccount|SubmitBatch|RecordSeal|RedeemReceipt"}[5m]))
       - record: cluster:stampede_writes_slow:ratio_rate5m
@@ -269,6 +294,12 @@ groups:
   - name: stampede-issue-latency
     interval: 1m
     rules:
+      - record: cluster:stampede_issues:rate2m
+        expr: sum by (cluster, job) (rate(stampede_issue_latency_seconds_count[2m]))
+      - record: cluster:stampede_issues_slow:ratio_rate2m
+        expr: |
+          1 - sum by (cluster, job) (rate(stampede_issue_latency_seconds_bucket{le=~"5|5\\.0"}[2m]))
+          / cluster:stampede_issues:rate2m
       - record: cluster:stampede_issues:rate5m
         expr: sum by (cluster, job) (rate(stampede_issue_latency_seconds_count[5m]))
       - record: cluster:stampede_issues_slow:ratio_rate5m

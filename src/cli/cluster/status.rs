@@ -187,7 +187,7 @@ const COLUMNS: [&str; 17] = [
 fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatusResponse>) -> Record {
     let digest: String = status.digest.chars().take(12).collect();
     let known_to = |leader: &GetStatusResponse| leader.members.iter().find(|member| member.node_id == status.node_id).cloned();
-    let lag = leader.and_then(known_to).map(|member| member.lag_entries);
+    let lag = leader.and_then(known_to).and_then(|member| member.known_lag());
     let is_misfit = status.problems.iter().any(|problem| problem.cause == TIMING);
     vec![
         ("admin", json!(address)),
@@ -321,7 +321,7 @@ mod tests {
 
     #[test]
     fn lag_comes_from_the_leader() {
-        let member = |node_id, lag_entries| Member { node_id, lag_entries, ..Member::default() };
+        let member = |node_id, lag_entries| Member { node_id, lag_entries, heard: true, ..Member::default() };
         let leader =
             GetStatusResponse { role: NodeRole::Leader.into(), members: vec![member(1, 0), member(2, 7)], ..node(true) };
         let row = describe("a:1", &GetStatusResponse { node_id: 2, ..node(true) }, Some(&leader));

@@ -1,7 +1,9 @@
 //! gRPC server metrics, under the names of go-grpc-prometheus.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
+use super::US_PER_SECOND;
 use super::page::{Label, Page};
 use crate::transport::CallMetrics;
 use crate::transport::metrics::MethodCalls;
@@ -16,8 +18,7 @@ pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     page.counters("grpc_server_handled", "Calls finished, by status code", handled)?;
     let took = all.iter().map(|call| (names(call), call.took()));
     page.latencies_of("grpc_server_handling_seconds", "Call latency", took)?;
-    let of_drills = calls.of_drills().all().iter().map(|call| call.started()).sum();
-    page.counter("stampede_drill_ledger_calls", "Calls to drill ledgers, which the other call metrics leave out", of_drills)?;
+    encode_drills(page, calls.of_drills())?;
     page.counter(
         "stampede_stock_exhausted_refusals",
         "PlaceOrder calls refused because the series had too few stamps left",
@@ -39,6 +40,26 @@ pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
         "Client connections closed on arrival because the connection limit was reached",
         calls.client_connections_turned_away.get(),
     )
+}
+
+/// Encodes the calls to drill ledgers, summed over their methods.
+fn encode_drills(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
+    let all = calls.all();
+    let started = all.iter().map(|call| call.started()).sum();
+    page.counter("stampede_drill_ledger_calls", "Calls to drill ledgers, which the other call metrics leave out", started)?;
+    let (mut handled, mut buckets, mut sum_us) = (BTreeMap::new(), BTreeMap::new(), 0);
+    for call in all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1.")) {
+        call.handled().for_each(|(code, count)| *handled.entry(code).or_insert(0_u64) += count);
+        call.took().buckets().for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);
+        sum_us += call.took().sum_us();
+    }
+    page.counters(
+        "stampede_drill_ledger_handled",
+        "Unary client calls to drill ledgers that finished, by status code",
+        handled.into_iter().map(|(code, count)| ([("grpc_code", code)], count)),
+    )?;
+    let help = "Latency of unary client calls to drill ledgers";
+    page.histogram_of("stampede_drill_ledger_handling_seconds", help, buckets.into_iter(), sum_us, US_PER_SECOND)
 }
 
 fn names(call: &MethodCalls) -> [Label<'static>; 3] {

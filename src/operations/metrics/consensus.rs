@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::US_PER_SECOND;
-use super::page::Page;
+use super::page::{Page, as_f64};
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::metrics::Metrics;
 use crate::consensus::{NodeStatus, Role};
@@ -75,16 +75,10 @@ pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: us
 /// Encodes what this node knows of each member.
 pub(super) fn encode_members(page: &mut Page<'_>, status: &NodeStatus, seen: &StatusWatcher) -> fmt::Result {
     let peers = seen.peers(status);
-    let last = status.last_log_index.unwrap_or(0);
-    // Only the leader knows; elsewhere the series stay, at 0.
-    let lag = |matched: Option<u64>| if status.leads() { last.saturating_sub(matched.unwrap_or(0)) } else { 0 };
     page.gauges(
         "stampede_raft_replication_lag_entries",
-        "Leader only: entries not known to be durable on a peer",
-        peers.iter().map(|(id, name)| {
-            let matched = status.members.iter().find(|member| member.node_id == *id).and_then(|member| member.matched);
-            ([("peer", name.as_str())], lag(matched))
-        }),
+        "Leader only: entries not known to be durable on a peer; NaN if the peer has not responded to this leader",
+        peers.iter().map(|(id, name)| ([("peer", name.as_str())], replication_lag(status, *id))),
     )?;
     let own = (status.node_id, status.node_id.to_string());
     page.gauges(
@@ -103,6 +97,18 @@ pub(super) fn encode_members(page: &mut Page<'_>, status: &NodeStatus, seen: &St
         "1 if this node found that state digests differ and no majority agrees on one",
         u64::from(status.ledgers_disagree),
     )
+}
+
+/// Only the leader knows the lag; elsewhere the series stay, at 0. A new leader knows nothing of a
+/// peer's log until the peer responds.
+pub(super) fn replication_lag(status: &NodeStatus, node_id: u64) -> f64 {
+    match status.members.iter().find(|member| member.node_id == node_id) {
+        _ if !status.leads() => 0.0,
+        Some(member) if member.matched.is_some() || member.heard == Some(true) => {
+            as_f64(status.last_log_index.unwrap_or(0).saturating_sub(member.matched.unwrap_or(0)))
+        }
+        _ => f64::NAN,
+    }
 }
 
 /// The offset is in whole milliseconds, far below the range where a float loses precision.

@@ -88,6 +88,14 @@ pub(super) fn role(status: &NodeStatus) -> admin::NodeRole {
     }
 }
 
+impl admin::Member {
+    /// Returns the member's lag, unless the member has not responded to this leader. `lag_entries`
+    /// is then the whole log, which is only an upper bound.
+    pub(crate) fn known_lag(&self) -> Option<u64> {
+        (self.heard || self.matched_index > 0).then_some(self.lag_entries)
+    }
+}
+
 pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
     let next = status.last_log_index.map_or(0, |last| last + 1);
     let lag = |member: &MemberStatus| next.saturating_sub(member.matched.map_or(0, |matched| matched + 1));

@@ -215,7 +215,8 @@ fn test_input_series_are_documented() {
         let text = read(&path);
         for (at, key) in text.match_indices("{series: '") {
             let name = text[at + key.len()..].split('{').next().unwrap();
-            let is_known = PROMETHEUS_SERIES.contains(&name) || metric_of(&documented, name).is_some();
+            let is_known =
+                PROMETHEUS_SERIES.contains(&name) || DRILL_SERIES.contains(&name) || metric_of(&documented, name).is_some();
             assert!(is_known, "{}: {name} is not in metrics.md", path.display());
         }
     }
@@ -265,6 +266,38 @@ fn promtool_accepts_every_dashboard_query() {
     let file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
     std::fs::write(file.path(), text).unwrap();
     assert_success(&promtool(&["check", "rules"], &[file.path().to_owned()]));
+}
+
+/// Each event happens between the scrapes of minutes 4 and 5, and is over by the second of them.
+#[test]
+fn annotations_mark_events_at_the_default_scrape_interval() {
+    if !has("promtool") {
+        return;
+    }
+    let mut text = r#"tests:
+  - interval: 1m
+    input_series:
+      - {series: 'stampede_raft_leader_changes_seen_total{cluster="c"}', values: '1x4 2x5'}
+      - {series: 'process_start_time_seconds{cluster="c",job="stampede"}', values: '-900x4 245x5'}
+      - {series: 'stampede_drill_active{fault="scraped-before"}', values: '0x10'}
+      - {series: 'stampede_drill_faults_total{fault="scraped-before"}', values: '0x4 1x5'}
+      - {series: 'stampede_drill_faults_total{fault="first-scrape"}', values: '_x5 1x5'}
+    promql_expr_test:
+"#
+    .to_owned();
+    let mut annotations = all_dashboard_queries();
+    annotations.retain(|(location, _)| location.contains(": annotation "));
+    assert!(!annotations.is_empty());
+    for (location, query) in annotations {
+        let query = format!("count({}) or vector(0)", query.replace("$cluster", "c"));
+        let events = if location.ends_with("Drill faults") { 2 } else { 1 };
+        for (time, marks) in [("4m45s", 0), ("5m", events), ("5m45s", events), ("7m", 0)] {
+            text.push_str(&format!("      - {{expr: '{query}', eval_time: {time}, exp_samples: [{{value: {marks}}}]}}\n"));
+        }
+    }
+    let file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    assert_success(&promtool(&["test", "rules"], &[file.path().to_owned()]));
 }
 
 #[test]

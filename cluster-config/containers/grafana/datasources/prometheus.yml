@@ -4,3 +4,6 @@ datasources:
     type: prometheus
     url: http://prometheus:9090
     isDefault: true
+    jsonData:
+      # The scrape interval, from which Grafana derives the window of each rate.
+      timeInterval: 5s

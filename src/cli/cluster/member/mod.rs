@@ -120,7 +120,7 @@ fn describe(member: &Member, all: &ListMembersResponse) -> Record {
         ("node", json!(member.node_id)),
         ("role", json!(role)),
         ("reachable", json!(member.heard)),
-        ("lag", json!(member.lag_entries)),
+        ("lag", json!(member.known_lag())),
         ("matched", json!(member.matched_index)),
         ("peer", json!(member.peer_address)),
         ("client", json!(member.client_address)),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::cli::output::short_name;
 use crate::counters::quantile;
 use crate::input::metrics_page::MetricsPage;
-use crate::proto::admin::{GetStatusResponse, NodeRole};
+use crate::proto::admin::{GetStatusResponse, Member, NodeRole};
 
 /// Labels that select unary client calls.
 const UNARY_CLIENT_CALLS: [&str; 2] = ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
@@ -80,7 +80,7 @@ fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> No
         role: short_name(status.role().as_str_name(), "NODE_ROLE_").as_str().unwrap_or_default().to_owned(),
         term: Some(status.term),
         applied: Some(status.applied_index),
-        lag: known.map(|member| member.lag_entries),
+        lag: known.and_then(Member::known_lag),
         commands_per_second: earlier.and_then(|earlier| rate(earlier, page, "stampede_raft_commands_answered_total", seconds)),
         p99: p99.map(Duration::from_secs_f64),
         queued: page.sum("stampede_raft_proposals_queued_commands").map(whole),
@@ -126,10 +126,9 @@ fn whole(value: f64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::Member;
 
     fn sample(at: Instant, node_id: u64, role: NodeRole, applied: u64, page: &str) -> Sample {
-        let members = vec![Member { node_id: 2, lag_entries: 4, ..Member::default() }];
+        let members = vec![Member { node_id: 2, lag_entries: 4, heard: true, ..Member::default() }];
         let status = GetStatusResponse {
             node_id,
             role: role.into(),

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use super::rates::{self, Sample};
 use super::summary;
 use crate::consensus::{MemberStatus, Peers as _};
-use crate::proto::admin::{BackupStatus, ClusterMember, GetClusterResponse, MemberContact, NodeDetails, NodeRole};
+use crate::proto::admin::{BackupStatus, ClusterMember, GetClusterResponse, Member, MemberContact, NodeDetails, NodeRole};
 use crate::proto::raft::SummaryResponse;
 use crate::transport::admin::Admin;
 use crate::transport::admin::support::Diagnostics;
@@ -111,7 +111,7 @@ fn combine(mut members: Vec<ClusterMember>, before: &Sample, now: &Sample) -> Ge
     let leads = |summary: &&SummaryResponse| summary.report.as_ref().is_some_and(|it| it.role() == NodeRole::Leader);
     let replicas = now.get(&leader_id).map(|(_, summary)| summary).filter(leads).map_or(&[][..], |it| &it.members);
     for member in &mut members {
-        member.lag_entries = replicas.iter().find(|it| it.node_id == member.node_id).map(|it| it.lag_entries);
+        member.lag_entries = replicas.iter().find(|it| it.node_id == member.node_id).and_then(Member::known_lag);
         if let Some((_, summary)) = now.get(&member.node_id) {
             member.set_contact(MemberContact::Responded);
             member.report.clone_from(&summary.report);

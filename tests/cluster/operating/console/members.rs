@@ -78,7 +78,9 @@ fn hung_and_dead_members_are_unreachable_and_no_leader_is_needed() {
     cluster.signal(3, "-STOP");
     until("the others commit an order", || cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
     let seen = survey_when(&cluster, 1, "node 3 lags", |seen| {
-        contacts(seen) == [Responded, Responded, Unreachable] && seen.members[2].lag_entries > Some(0)
+        // If node 3 was the leader, its successor does not know its lag.
+        let lags = seen.members[0].lag_entries.is_some() && seen.members[2].lag_entries != Some(0);
+        contacts(seen) == [Responded, Responded, Unreachable] && lags
     });
     assert!(seen.members[2].problem.contains("no response within") && seen.members[2].report.is_none(), "{seen:?}");
 
