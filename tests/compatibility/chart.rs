@@ -13,11 +13,18 @@ const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/st
 /// Values that turn on every part of the chart.
 const EVERYTHING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
 /// Some values matter only with one of these.
-const MODES: [&str; 4] = [
+const MODES: [&str; 6] = [
     "init=false",
     "init=true",
     r#"restore.target="s3://backups/old""#,
     r#"backup.target="/backups/ledger",backup.claim="backups",backup.continuous=false"#,
+    r#"restore.target="s3://backups/old",restore.args=["--from=/claims/other"]"#,
+    concat!(
+        r#"service.type="LoadBalancer",gateways.service.type="LoadBalancer",sealer.service.type="LoadBalancer","#,
+        "nodes.serviceAccount.create=true,sealer.serviceAccount.create=true,jobs.serviceAccount.create=true,",
+        r#"networkPolicy={"enabled":true,"from":{"webhook":[{"podSelector":{}}],"metrics":[{"podSelector":{}}]}},"#,
+        r#"drill.scenario="other",backup.work.volume=true,maintenance.args=["version"]"#,
+    ),
 ];
 
 /// Returns each value of `values.yaml` that has no values inside, with its default.
@@ -49,8 +56,10 @@ fn alternatives(default: &Value) -> Value {
     match default {
         Value::Bool(_) => json!([true, false]),
         Value::Number(_) => json!([5, 700]),
-        Value::Array(_) => json!([["other"], [2], [{"key": "other"}]]),
-        Value::Object(_) => json!([{"other": "other"}]),
+        Value::Array(_) => {
+            json!([["other"], [2], [{"key": "other"}], [{"name": "other"}], [{"ipBlock": {}}], ["192.0.2.0/24"]])
+        }
+        Value::Object(_) => json!([{"other": "other"}, {"nodeAffinity": {"other": "other"}}]),
         _ => json!([
             "other",
             "7s",
@@ -60,6 +69,7 @@ fn alternatives(default: &Value) -> Value {
             "s3://other/x",
             "Always",
             "NodePort",
+            "Local",
             "preferred",
             "region"
         ]),

@@ -25,7 +25,7 @@ nodes:
   # Ordinals of the pods that were added or replaced after the cluster was formed. They get their
   # node ids from the cluster, in exchange for the token in the Secret RELEASE-join.
   joined: []
-  # Kubernetes does not let these two change after the installation.
+  # To raise the size later, see "Enlarge the volumes" in the manual. The class cannot change.
   storageSize: 20Gi
   storageClass: ""
   # There is no CPU limit, because a throttled leader misses its heartbeats.
@@ -39,9 +39,16 @@ nodes:
   # Must be longer than config.node.shutdown_timeout.
   terminationGracePeriodSeconds: 30
   priorityClassName: ""
+  # An existing ServiceAccount by `name`, or with `create` a new one, by default RELEASE-nodes.
+  serviceAccount: {create: false, name: "", annotations: {}}
+  podLabels: {}
   podAnnotations: {}
+  # Further items of the container's `env`, such as {name: AWS_REGION, value: ap-southeast-3}.
+  extraEnv: []
   nodeSelector: {}
   tolerations: []
+  # Added to the rule of `spread.hosts`.
+  affinity: {}
 
 # Sections and keys of cluster-config/keys.toml. The chart sets ids, addresses and paths itself.
 config:
@@ -63,10 +70,22 @@ gateways:
   xenditKey: ""
   # A Secret with a public certificate for the webhook port, in tls.crt and tls.key.
   tlsSecret: ""
-  service: {type: ClusterIP, annotations: {}}
+  service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], externalTrafficPolicy: ""}
 
 # The service for portals and gateways that call the gRPC API.
-service: {type: ClusterIP, annotations: {}}
+service:
+  type: ClusterIP
+  annotations: {}
+  # For a LoadBalancer: the only CIDR ranges that may connect.
+  loadBalancerSourceRanges: []
+  # `Local` keeps the callers' addresses, which an ipBlock in `networkPolicy` needs.
+  externalTrafficPolicy: ""
+
+# Closes the ports of the nodes and sealers to all but this release's pods and the sources below.
+networkPolicy:
+  enabled: false
+  # For each port, items of a NetworkPolicy's `from`, such as {ipBlock: {cidr: 192.0.2.0/24}}.
+  from: {client: [], webhook: [], admin: [], metrics: [], sealer: []}
 
 # The sealers, which put stamps on PDF files. They also need config.serials.public_url.
 sealer:
@@ -84,10 +103,15 @@ sealer:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 1536Mi}
-  service: {type: ClusterIP, annotations: {}}
+  service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], externalTrafficPolicy: ""}
+  # As under `nodes`. The account's default name is RELEASE-sealer.
+  serviceAccount: {create: false, name: "", annotations: {}}
+  podLabels: {}
   podAnnotations: {}
+  extraEnv: []
   nodeSelector: {}
   tolerations: []
+  affinity: {}
 
 tls:
   # Secrets with ca.crt, tls.crt and tls.key. The defaults are RELEASE-tls-node and so on.
@@ -135,7 +159,7 @@ backup:
   target: ""
   # An existing PersistentVolumeClaim to mount at /backups.
   claim: ""
-  # A Secret with the AWS_* variables.
+  # A Secret with the AWS_* variables. Workload identity needs none: see jobs.serviceAccount.
   envSecret: ""
   # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
   # is false) and reports the age of the backups. S3 only.
@@ -149,18 +173,37 @@ backup:
   keepLast: 4
   keepWithin: 30d
   deadlineSeconds: 14400
-  # Verifying needs up to 1 GiB of memory, and 2.5 times the backup in ephemeral storage.
+  # Verifying needs up to 1 GiB of memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
+  # Room for verifying: 2.5 times the backup. It is requested as ephemeral storage, unless
+  # `resources` names that, or with `volume` as a claim that lives as long as the pod.
+  work: {size: 5Gi, volume: false, storageClass: ""}
+  # Alerts for a job that fails or does not start, if the Prometheus Operator is installed. They
+  # need kube-state-metrics, and take monitoring.rules.labels.
+  alerts: {enabled: true}
 
 restore:
   # A backup target. With it, `helm install` restores the first node's volume and starts no node.
-  # It is read with backup.claim or backup.envSecret.
+  # It is read with backup.claim, or with the jobs' credentials for S3.
   target: ""
-  # Further arguments of `stampede backup restore`, such as [--hold] or [--rehearsal].
+  # Volume claims of stopped old nodes, each mounted at /claims/NAME. With these and no target, the
+  # job runs `stampede recover apply` in place of `stampede backup restore`.
+  claims: []
+  # Further arguments of that command, such as [--hold], [--rehearsal] or [--from=/claims/NAME].
   args: []
   # For an encrypted target: a Secret whose key `identity.txt` has the private key.
   identitySecret: ""
+
+# A job for one command on the volumes of stopped nodes: see "Work on a stopped node" in the manual.
+maintenance:
+  # Arguments of `stampede`, such as [repair, log, --data-dir=/claims/data-RELEASE-0]. The key
+  # of restore.identitySecret is at /etc/stampede/identity/identity.txt.
+  args: []
+  # Volume claims, each mounted at /claims/NAME.
+  claims: []
+  # A pod that still has one of the claims attached. The job then runs on its machine.
+  pod: ""
 
 drill:
   enabled: false
@@ -189,11 +232,17 @@ drill:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
 
-# Settings of the pods of the init, backup, restore and drill jobs.
+# Settings of the jobs' pods, as under `nodes`. The drill takes neither serviceAccount nor extraEnv,
+# and the restore and maintenance jobs are placed like nodes.
 jobs:
+  # The account's default name is RELEASE-jobs.
+  serviceAccount: {create: false, name: "", annotations: {}}
+  podLabels: {}
   podAnnotations: {}
+  extraEnv: []
   nodeSelector: {}
   tolerations: []
+  affinity: {}
 
 # The user and group of every pod. Set all three to null where the platform assigns them.
 podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}

@@ -1,5 +1,5 @@
 //! A real kube-apiserver with its etcd, on loopback. It validates, admits and authorises objects.
-//! No controller or kubelet runs, so nothing acts on them.
+//! No kubelet runs, and no controller unless a test starts one.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -56,6 +56,12 @@ impl ApiServer {
         server
     }
 
+    /// From now on, StatefulSets get their pods and claims, which stay pending.
+    pub(super) fn start_stateful_set_controller(&mut self) {
+        let flags = "--kubeconfig=kubeconfig --controllers=statefulset --leader-elect=false --secure-port=0";
+        self.spawn("kube-controller-manager", flags);
+    }
+
     fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -93,7 +99,16 @@ impl ApiServer {
 
     /// Returns the `kubectl create` command for an object.
     pub(super) fn create(&self, object: &Value) -> Command {
+        self.submit("create", object)
+    }
+
+    /// Returns the `kubectl apply` command for an object.
+    pub(super) fn apply(&self, object: &Value) -> Command {
+        self.submit("apply", object)
+    }
+
+    fn submit(&self, verb: &str, object: &Value) -> Command {
         fs::write(self.path("object.json"), object.to_string()).unwrap();
-        self.command("kubectl create --filename object.json")
+        self.command(&format!("kubectl {verb} --filename object.json"))
     }
 }

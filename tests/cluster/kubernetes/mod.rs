@@ -7,6 +7,7 @@ mod api_server;
 mod one_node;
 
 mod objects;
+mod platform;
 mod pods;
 mod rendering;
 
@@ -20,6 +21,8 @@ const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/stampede");
 /// Values that turn on every part of the chart.
 const EVERYTHING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
+/// Values on top of those, for a managed cluster.
+const PLATFORM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/platform.yml");
 const STAMPEDE: &str = env!("CARGO_BIN_EXE_stampede");
 
 fn find_program(name: &str) -> Option<PathBuf> {

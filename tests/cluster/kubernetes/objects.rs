@@ -5,7 +5,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::api_server::ApiServer;
-use super::{CHART, EVERYTHING, assert_fails, has, objects_in, run};
+use super::{CHART, EVERYTHING, PLATFORM, assert_fails, has, objects_in, run};
+use crate::harness::until;
 
 /// Defines a kind of another project, without a schema.
 fn define(server: &ApiServer, group: &str, kind: &str) {
@@ -96,6 +97,7 @@ fn assert_drill_has_only_its_rights(server: &ApiServer) {
 fn assert_only_new_settings_restart_pods(server: &ApiServer) {
     let template = || get(server, "statefulset/ledger")["spec"]["template"].clone();
     let first = template();
+    assert_fails(&mut helm(server, "upgrade ledger", "--set nodes.storageSize=40Gi"), "Enlarge the volumes");
     assert_fails(&mut helm(server, "upgrade ledger", "--set nodes.count=4"), "add 3 to nodes.joined");
     run(&mut helm(server, "upgrade ledger", "--set nodes.count=4,nodes.joined={0,3}"));
     assert_eq!(template(), first);
@@ -120,12 +122,53 @@ fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
     assert!(!has_init() && notes.contains("no new cluster was formed"), "{notes}");
 }
 
+/// Applies the chart as Argo CD does, and waits until the controller has acted on it.
+fn sync(server: &ApiServer, release: &str, set: &str) {
+    let objects = objects_in(&run(&mut helm(server, &format!("template {release}"), &format!("--set {set}"))));
+    run(&mut server.apply(&json!({"apiVersion": "v1", "kind": "List", "items": objects})));
+    until("the controller has seen the StatefulSet", || {
+        let set = get(server, &format!("statefulset/{release}"));
+        set["status"]["observedGeneration"] == set["metadata"]["generation"]
+    });
+}
+
+/// Waits for the three pods of a release, and returns whether each has a scheduling gate.
+fn gates(server: &ApiServer, release: &str) -> Vec<bool> {
+    let mut gates = Vec::new();
+    until("the release has its pods", || {
+        let pods = get(server, &format!("pods --selector app.kubernetes.io/instance={release}"));
+        gates = pods["items"].as_array().unwrap().iter().map(|pod| pod["spec"]["schedulingGates"].is_array()).collect();
+        gates.len() == 3
+    });
+    gates
+}
+
+fn assert_restore_without_lookup_holds_back_only_new_pods(server: &ApiServer) {
+    let restore = "restore.target=s3://backups/old";
+    sync(server, "running", "init=false");
+    assert_eq!(gates(server, "running"), [false; 3]);
+    let last_pod = || get(server, "pod/running-2")["metadata"]["uid"].clone();
+    let before = last_pod();
+    sync(server, "running", restore);
+    run(&mut server.command("kubectl delete pod running-0 --namespace shop"));
+    assert_eq!(gates(server, "running"), [false; 3]);
+    assert_eq!(last_pod(), before);
+    assert_eq!(get(server, "deployment/running-sealer")["spec"]["replicas"], 2);
+
+    sync(server, "new", restore);
+    assert_eq!(gates(server, "new"), [true; 3]);
+    assert_eq!(get(server, "pvc/data-new-0")["spec"]["storageClassName"], "fast");
+    sync(server, "new", "init=false");
+    run(&mut server.command("kubectl delete pods --namespace shop --selector app.kubernetes.io/instance=new"));
+    assert_eq!(gates(server, "new"), [false; 3]);
+}
+
 #[test]
 fn chart_installs_and_upgrades_in_a_restricted_namespace() {
-    if !has(&ApiServer::PROGRAMS) || !has(&["helm"]) {
+    if !has(&ApiServer::PROGRAMS) || !has(&["helm", "kube-controller-manager"]) {
         return;
     }
-    let server = ApiServer::start();
+    let mut server = ApiServer::start();
     define(&server, "monitoring.coreos.com", "ServiceMonitor");
     define(&server, "monitoring.coreos.com", "PrometheusRule");
     define(&server, "cert-manager.io", "Certificate");
@@ -137,6 +180,10 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     assert_pods_are_restricted(&server, "ledger", &["backup", "drill", "init", "node", "sealer"]);
     run(&mut helm(&server, "install restored", "--set restore.target=s3://backups/old"));
     assert_pods_are_restricted(&server, "restored", &["node", "restore", "sealer"]);
+    assert_eq!(get(&server, "statefulset/restored")["spec"]["replicas"], 0);
+    assert_eq!(get(&server, "pvc/data-restored-0")["metadata"]["annotations"]["helm.sh/resource-policy"], "keep");
+    run(helm(&server, "install managed", "--set init=true").args(["--values", PLATFORM]));
+    assert_pods_are_restricted(&server, "managed", &["backup", "drill", "init", "maintenance", "node", "sealer"]);
     assert_drill_has_only_its_rights(&server);
 
     // The drill tool finds the nodes by these labels, and the ServiceMonitor their service.
@@ -146,4 +193,6 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
 
     assert_only_new_settings_restart_pods(&server);
     assert_init_runs_only_on_new_volumes(&server);
+    server.start_stateful_set_controller();
+    assert_restore_without_lookup_holds_back_only_new_pods(&server);
 }

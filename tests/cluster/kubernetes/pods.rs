@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 
 use super::one_node::OneNode;
-use super::{CHART, REPOSITORY, assert_fails, run};
+use super::{CHART, REPOSITORY, assert_fails, objects_in, run};
 use crate::harness::until;
 
 /// The jobs run when the test asks, and otherwise only on a leap day.
@@ -158,7 +158,7 @@ fn create_secrets_and_values(release: &Release) {
         "config": {"raft": {"profile": "region"}, "serials": {"public_url": "https://meterai.example"}},
         "sealer": {"enabled": true, "replicas": 1, "resources": small},
         "gateways": {"secret": "gateways", "xenditKey": "xendit"},
-        "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small},
+        "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small, "work": {"volume": true}},
         "drill": {
             "enabled": true, "suspend": true, "image": release.node.image("drill"), "resources": small,
             "pushgateway": format!("http://{PUSHGATEWAY}"), "alerts": {"enabled": false},
@@ -267,8 +267,20 @@ fn node_is_added_and_removed(release: &mut Release) {
     release.until_healthy();
 }
 
-fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
+fn maintenance_job_reads_the_volume_of_a_stopped_node(release: &Release) {
     release.run("kubectl scale statefulset rush --replicas 0");
+    release.run("kubectl wait pod/rush-1 --for delete --timeout 2m");
+    let job = "maintenance.claims={data-rush-1},maintenance.args={repair,log,--data-dir=/claims/data-rush-1}";
+    let flags = format!("--values values.json --show-only templates/maintenance.yaml --set backup.work=null,{job}");
+    release.create(&objects_in(&release.helm("template", &flags))[0]);
+    release.until_job_succeeds("rush-maintenance");
+    let log = release.run("kubectl logs job/rush-maintenance");
+    assert!(log.contains("intact"), "{log}");
+    // A finished pod still keeps its claims from being deleted.
+    release.run("kubectl delete job rush-maintenance --cascade foreground");
+}
+
+fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
     release.run("helm rollback rush 1 --force-conflicts");
     release.assert_is_uninitialized(0);
@@ -325,6 +337,7 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
 
     release.run("kubectl create job backup --from cronjob/rush-backup");
     release.until_job_succeeds("backup");
+    maintenance_job_reads_the_volume_of_a_stopped_node(&release);
     rollback_forms_no_cluster_on_new_volumes(&release);
     backup_is_restored(&release);
     release.assert_every_stamp_verifies();

@@ -8,7 +8,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsa
 use serde_json::Value;
 use stampede::operations::config::{Sources, load};
 
-use super::{CHART, EVERYTHING, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run};
+use super::{CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run};
 
 fn helm(args: &[&str]) -> Command {
     let mut command = Command::new("helm");
@@ -16,20 +16,20 @@ fn helm(args: &[&str]) -> Command {
     command
 }
 
-fn template(chart: &str, set: &str) -> Command {
+pub(super) fn template(chart: &str, set: &str) -> Command {
     helm(&["template", "ledger", chart, "--namespace", "shop", "--values", EVERYTHING, "--set", set])
 }
 
-fn render(set: &str) -> Vec<Value> {
+pub(super) fn render(set: &str) -> Vec<Value> {
     objects_in(&run(&mut template(CHART, set)))
 }
 
-fn find<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
+pub(super) fn find<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
     let found = objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
     found.unwrap_or_else(|| panic!("there is no {kind} {name}"))
 }
 
-fn strings(list: &Value) -> Vec<String> {
+pub(super) fn strings(list: &Value) -> Vec<String> {
     list.as_array().into_iter().flatten().map(|item| item.as_str().unwrap().to_owned()).collect()
 }
 
@@ -41,6 +41,7 @@ fn chart_passes_the_strict_lint_and_has_the_version_of_the_program() {
     run(&mut helm(&["lint", "--strict", CHART, "--set", "image=stampede:test"]));
     for set in ["init=true", "restore.target=s3://backups/old"] {
         run(&mut helm(&["lint", "--strict", CHART, "--values", EVERYTHING, "--set", set]));
+        run(&mut helm(&["lint", "--strict", CHART, "--values", EVERYTHING, "--values", PLATFORM, "--set", set]));
     }
     assert_eq!(objects_in(&run(&mut helm(&["show", "chart", CHART])))[0]["appVersion"], env!("CARGO_PKG_VERSION"));
 }
@@ -174,10 +175,25 @@ fn drill_alerts_fire_for_a_failed_and_an_overdue_drill() {
     if !has(&["helm", "promtool"]) {
         return;
     }
+    test_rules(find(&render("init=false"), "PrometheusRule", "ledger-drill"), include_str!("drill-alerts.yml"));
+}
+
+#[test]
+fn backup_job_has_alerts_wherever_the_prometheus_operator_is_installed() {
+    if !has(&["helm", "promtool"]) {
+        return;
+    }
+    let set = "image=stampede:test,clusterName=rush,backup.target=/backups/rush,backup.claim=backups";
+    let to_folder = || helm(&["template", "ledger", CHART, "--namespace", "shop", "--set", set]);
+    assert!(!run(&mut to_folder()).contains("PrometheusRule"));
+    let objects = objects_in(&run(to_folder().args(["--api-versions", "monitoring.coreos.com/v1/PrometheusRule"])));
+    test_rules(find(&objects, "PrometheusRule", "ledger-backup"), include_str!("backup-alerts.yml"));
+}
+
+fn test_rules(rules: &Value, tests: &str) {
     let folder = tempfile::tempdir().unwrap();
-    let rules = find(&render("init=false"), "PrometheusRule", "ledger-drill")["spec"].to_string();
-    fs::write(folder.path().join("rules.json"), rules).unwrap();
-    fs::write(folder.path().join("tests.yml"), include_str!("drill-alerts.yml")).unwrap();
+    fs::write(folder.path().join("rules.json"), rules["spec"].to_string()).unwrap();
+    fs::write(folder.path().join("tests.yml"), tests).unwrap();
     run(Command::new("promtool").args(["test", "rules", "tests.yml"]).current_dir(&folder));
 }
 

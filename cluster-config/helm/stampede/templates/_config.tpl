@@ -82,3 +82,52 @@ members = [
 ]
 {{- end }}
 {{- end }}
+
+{{/*
+The default of every key by section, as YAML. It is empty in a checkout without symbolic links, and
+then only the nodes check their keys.
+*/}}
+{{- define "stampede.defaults" -}}
+{{- range regexFindAll `(?m)^(\[\w+\]|\w+ = .*)` (.Files.Get "keys.toml") -1 }}
+{{ if hasPrefix "[" . }}{{ trimAll "[]" . }}:{{ else }}  {{ replace " = " ": " . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The bytes in a size of Kubernetes or of the configuration, or 0 if it is none. */}}
+{{- define "stampede.bytes" -}}
+{{- $text := toString . | lower | nospace | trimSuffix "b" }}
+{{- $unit := regexFind "[a-z]*$" $text }}
+{{- $factors := dict "" 1 "k" 1e3 "m" 1e6 "g" 1e9 "t" 1e12 "ki" 1024 "mi" 1048576 "gi" 1073741824 "ti" 1099511627776 }}
+{{- mulf (trimSuffix $unit $text | float64) (get $factors $unit | default 0) | ceil | int64 }}
+{{- end }}
+
+{{/* The seconds in a duration such as `1m 30s`. Parts in other units than these count as 0. */}}
+{{- define "stampede.seconds" -}}
+{{- $total := 0.0 }}
+{{- range regexFindAll "[0-9.]+[a-z]+" (toString . | lower | nospace) -1 }}
+{{- $unit := regexFind "[a-z]+" . }}
+{{- $factors := dict "ms" 0.001 "s" 1 "sec" 1 "second" 1 "m" 60 "min" 60 "minute" 60 }}
+{{- $factor := get $factors $unit | default (get $factors (trimSuffix "s" $unit)) | default 0 }}
+{{- $total = addf $total (mulf (trimSuffix $unit . | float64) $factor) }}
+{{- end }}
+{{- $total }}
+{{- end }}
+
+{{/* The keys of `[node]` that ask for more than the pod has, as a YAML list of {key, message}. */}}
+{{- define "stampede.conflicts" -}}
+{{- $nodes := .Values.nodes }}
+{{- $node := merge (dig "node" dict .Values.config | deepCopy) (include "stampede.defaults" . | fromYaml | dig "node" dict) }}
+{{- if ge (include "stampede.bytes" $node.disk_floor | int64) (include "stampede.bytes" $nodes.storageSize | int64) }}
+- key: disk_floor
+  message: {{ printf "config.node.disk_floor is %v, so a volume of %s would accept no order: lower it, or raise nodes.storageSize" $node.disk_floor $nodes.storageSize | quote }}
+{{- end }}
+{{- $limit := include "stampede.bytes" ($nodes.resources.limits).memory | int64 }}
+{{- if and $limit (ge (include "stampede.bytes" $node.storage_memory | int64) $limit) }}
+- key: storage_memory
+  message: {{ printf "config.node.storage_memory is %v, so a node would be killed at its limit of %v: lower it, or raise nodes.resources.limits.memory" $node.storage_memory $nodes.resources.limits.memory | quote }}
+{{- end }}
+{{- if gt (include "stampede.seconds" $node.shutdown_timeout | float64) (float64 $nodes.terminationGracePeriodSeconds) }}
+- key: shutdown_timeout
+  message: {{ printf "config.node.shutdown_timeout is %v, but a stopping node is killed after %vs: lower it, or raise nodes.terminationGracePeriodSeconds" $node.shutdown_timeout $nodes.terminationGracePeriodSeconds | quote }}
+{{- end }}
+{{- end }}

@@ -1,4 +1,7 @@
-{{/* Names, labels and the parts that all pods share. */}}
+{{/*
+Names, labels and the parts that all pods share. `--reuse-values` keeps the defaults of an older
+chart, so a value that was added since may be missing: hence `(.Values.a).b`.
+*/}}
 
 {{- define "stampede.clusterName" -}}
 {{ .Values.clusterName | default .Release.Name }}
@@ -62,6 +65,34 @@ labels:
   {{- include "stampede.labels" (initial .) | nindent 2 }}
 {{- end }}
 
+{{/* The service account of some pods, if they have one. Takes (list $ KEY): nodes, sealer or jobs. */}}
+{{- define "stampede.serviceAccount" -}}
+{{- with (index (first .).Values (last .)).serviceAccount }}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ (first $).Release.Name }}-{{ last $ }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The labels of a pod. Takes (list $ COMPONENT SETTINGS). */}}
+{{- define "stampede.podLabels" -}}
+{{ merge (include "stampede.selector" (initial .) | fromYaml) ((last .).podLabels | default dict) | toJson }}
+{{- end }}
+
+{{/* Further items of a container's `env`. Takes SETTINGS. */}}
+{{- define "stampede.extraEnv" -}}
+{{- with .extraEnv }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* Fields of a service's spec. Takes the service's values. */}}
+{{- define "stampede.serviceType" -}}
+type: {{ .type }}
+{{- with .loadBalancerSourceRanges }}
+loadBalancerSourceRanges: {{ toJson . }}
+{{- end }}
+{{- with .externalTrafficPolicy }}
+externalTrafficPolicy: {{ . }}
+{{- end }}
+{{- end }}
+
 {{/* Fields of a pod's spec. Takes (list $ SETTINGS), where SETTINGS is `nodes`, `sealer` or `jobs`. */}}
 {{- define "stampede.pod" -}}
 {{- $values := (first .).Values -}}
@@ -82,18 +113,27 @@ imagePullSecrets:
 {{- end }}
 nodeSelector: {{ toJson (last .).nodeSelector }}
 tolerations: {{ toJson (last .).tolerations }}
+{{- with (last .).affinity }}
+affinity: {{ toJson . }}
+{{- end }}
 {{- end }}
 
-{{/* The start of a job's pod template, up to its containers. Takes (list $ COMPONENT). */}}
+{{/*
+The start of a job's pod template, up to its containers. Takes (list $ COMPONENT), and after them
+any settings to use in place of `jobs`.
+*/}}
 {{- define "stampede.jobPod" -}}
-{{- $jobs := (first .).Values.jobs -}}
+{{- $component := index . 1 }}
+{{- $jobs := slice . 2 | first | default (first .).Values.jobs -}}
 metadata:
-  labels:
-    {{- include "stampede.selector" . | nindent 4 }}
+  labels: {{ include "stampede.podLabels" (list (first .) $component $jobs) }}
   annotations: {{ toJson $jobs.podAnnotations }}
 spec:
   restartPolicy: Never
-  automountServiceAccountToken: {{ eq (last .) "drill" }}
+  automountServiceAccountToken: {{ eq $component "drill" }}
+  {{- with and (ne $component "drill") (include "stampede.serviceAccount" (list (first .) "jobs")) }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   {{- include "stampede.pod" (list (first .) $jobs) | nindent 2 }}
 {{- end }}
 
@@ -159,6 +199,50 @@ resources:
 {{- with .Values.nodes.storageClass }}
 storageClassName: {{ quote . }}
 {{- end }}
+{{- end }}
+
+{{/* The volume for replaying a ledger, as an item of `volumes`. */}}
+{{- define "stampede.workVolume" -}}
+{{- $work := .Values.backup.work -}}
+- name: work
+  {{- if ($work).volume }}
+  ephemeral:
+    volumeClaimTemplate:
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: {{ required "backup.work.size is not set: set it to 2.5 times the backup" $work.size | quote }}}
+        {{- with $work.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+  {{- else }}
+  emptyDir: {}
+  {{- end }}
+{{- end }}
+
+{{/* The resources of a container that uses that volume. */}}
+{{- define "stampede.workResources" -}}
+{{- $resources := deepCopy .Values.backup.resources }}
+{{- $work := .Values.backup.work }}
+{{- /* A limit is also the default request, and may be lower than ours. */}}
+{{- if and ($work).size (not $work.volume) (not (dig "limits" "ephemeral-storage" "" $resources)) }}
+{{- $resources = merge $resources (dict "requests" (dict "ephemeral-storage" $work.size)) }}
+{{- end }}
+{{- toJson $resources }}
+{{- end }}
+
+{{/* Not empty if the restore job writes the first node's volume. */}}
+{{- define "stampede.isRestoring" -}}
+{{- if or .Values.restore.target .Values.restore.claims }}true{{ end }}
+{{- end }}
+
+{{/*
+Not empty in a restore into a release that is known to be new. `helm template`, which Argo CD runs,
+renders every sync as an installation and finds nothing with `lookup`, not even an empty list. The
+release may then be running, so its restore must stop nothing.
+*/}}
+{{- define "stampede.isRestoringNewRelease" -}}
+{{- if and (include "stampede.isRestoring" .) (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}true{{ end }}
 {{- end }}
 
 {{/* Not empty if a node's volume claim exists already, such as after `helm uninstall`. */}}

@@ -10,11 +10,12 @@
   env:
     {{- include "stampede.clientEnv" $root | nindent 4 }}
     {{- include "stampede.trustEnv" $root | nindent 4 }}
+    {{- include "stampede.extraEnv" $root.Values.jobs | nindent 4 }}
   {{- with $backup.envSecret }}
   envFrom:
     - secretRef: {name: {{ quote . }}}
   {{- end }}
-  resources: {{ toJson $backup.resources }}
+  resources: {{ include "stampede.workResources" $root }}
   volumeMounts:
     - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
     - {name: work, mountPath: /work}
@@ -28,7 +29,7 @@
 {{- end }}
 
 {{- $backup := .Values.backup }}
-{{- if and $backup.target (not .Values.restore.target) -}}
+{{- if and $backup.target (not (include "stampede.isRestoringNewRelease" .)) -}}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -60,7 +61,7 @@ spec:
             {{- include "stampede.backupStep" (list . "prune" (concat $keep (list "--work-dir" "/work"))) | nindent 12 }}
           volumes:
             {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "backup"))) | nindent 12 }}
-            - {name: work, emptyDir: {}}
+            {{- include "stampede.workVolume" . | nindent 12 }}
             {{- with $backup.identitySecret }}
             {{- include "stampede.secretVolume" (list "identity" .) | nindent 12 }}
             {{- end }}
@@ -68,4 +69,47 @@ spec:
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
             {{- end }}
             {{- include "stampede.trustVolume" . | nindent 12 }}
+
+{{- $hasOperator := or (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PrometheusRule") .Values.monitoring.rules.enabled }}
+{{- if and $hasOperator (dig "alerts" "enabled" true $backup) }}
+{{- $cluster := include "stampede.clusterName" . }}
+{{- $name := print .Release.Name "-backup" }}
+{{- $namespace := printf "namespace=%q" .Release.Namespace }}
+{{- $cronJob := printf "{%s, cronjob=%q}" $namespace $name }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "stampede.metadata" (list . "backup" "-backup") | nindent 2 }}
+    {{- with .Values.monitoring.rules.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  groups:
+    - name: stampede-backup-job-{{ $cluster }}
+      rules:
+        - alert: StampedeBackupJobFailed
+          # Kubernetes keeps the last failed job, which counts until a later one succeeds.
+          expr: |
+            max(
+              kube_job_status_start_time{ {{- $namespace }}}
+              and on (job_name) kube_job_failed{ {{- $namespace }}, condition="true"} == 1
+              and on (job_name) kube_job_owner{ {{- $namespace }}, owner_kind="CronJob", owner_name={{ quote $name }}}
+            ) > (max(kube_cronjob_status_last_successful_time{{ $cronJob }}) or vector(0))
+          for: 5m
+          labels: {severity: warning, cluster: {{ quote $cluster }}}
+          annotations:
+            summary: The latest backup job of cluster {{ $cluster }} failed
+            description: Read the logs of the newest failed job of CronJob {{ .Release.Namespace }}/{{ $name }}.
+        - alert: StampedeBackupJobNotScheduled
+          # A running job delays the next one by at most its deadline. A suspended CronJob has no next time.
+          expr: absent(kube_cronjob_next_schedule_time{{ $cronJob }} > time() - {{ int $backup.deadlineSeconds }})
+          for: 1h
+          labels: {severity: warning, cluster: {{ quote $cluster }}}
+          annotations:
+            summary: No backup job of cluster {{ $cluster }} is scheduled
+            description: >-
+              Check that CronJob {{ .Release.Namespace }}/{{ $name }} exists and is not suspended, and that
+              kube-state-metrics is scraped.
+{{- end }}
 {{- end }}

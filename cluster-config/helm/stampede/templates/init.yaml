@@ -22,6 +22,7 @@ spec:
           args: [init, --wait, --timeout, 10m{{ include "stampede.quotaFlags" . | replace " " ", " }}]
           env:
             {{- include "stampede.clientEnv" . | nindent 12 }}
+            {{- include "stampede.extraEnv" .Values.jobs | nindent 12 }}
           resources:
             requests: {cpu: 50m, memory: 128Mi}
             limits: {memory: 128Mi}

@@ -1,12 +1,30 @@
 {{- $nodes := .Values.nodes }}
-{{- $selector := include "stampede.selector" (list . "node") | fromYaml | toJson -}}
+{{- $selector := include "stampede.selector" (list . "node") | fromYaml | toJson }}
+{{- $isNew := include "stampede.isRestoringNewRelease" . }}
+{{- $isGated := and (include "stampede.isRestoring" .) (not $isNew) }}
+
+{{- $rule := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (fromJson $selector)) }}
+{{- if eq $nodes.spread.hosts "preferred" }}
+{{- $rule = "preferredDuringSchedulingIgnoredDuringExecution" }}
+{{- $apart = dict "weight" 100 "podAffinityTerm" $apart }}
+{{- end }}
+{{- $affinity := deepCopy ($nodes.affinity | default dict) }}
+{{- $terms := prepend (dig "podAntiAffinity" $rule list $affinity) $apart }}
+{{- $affinity = mergeOverwrite $affinity (dict "podAntiAffinity" (dict $rule $terms)) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "stampede.metadata" (list . "node" "") | nindent 2 }}
 spec:
   serviceName: {{ .Release.Name }}-nodes
-  replicas: {{ if .Values.restore.target }}0{{ else }}{{ int $nodes.count }}{{ end }}
+  replicas: {{ if $isNew }}0{{ else }}{{ int $nodes.count }}{{ end }}
+  {{- if $isGated }}
+  # The pods of a running release keep their old template, even if they restart. Only those of a
+  # new release get the scheduling gate, which keeps them off the volume that is being restored.
+  updateStrategy:
+    rollingUpdate: {partition: {{ int $nodes.count }}}
+  {{- end }}
   # No node is ready without a majority, so none may wait for another to start.
   podManagementPolicy: Parallel
   # Lets a restarted node settle, and its new address spread, before the next one stops.
@@ -15,7 +33,7 @@ spec:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ include "stampede.podLabels" (list . "node" $nodes) }}
       annotations:
         {{- with $nodes.podAnnotations }}
         {{- toYaml . | nindent 8 }}
@@ -23,25 +41,18 @@ spec:
         # A node reads its configuration only at start.
         checksum/config: {{ include "stampede.sharedFile" . | sha256sum | quote }}
     spec:
-      {{- include "stampede.pod" (list . $nodes) | nindent 6 }}
+      {{- include "stampede.pod" (list . (set (omit $nodes "affinity") "affinity" $affinity)) | nindent 6 }}
+      {{- if $isGated }}
+      schedulingGates: [{name: stampede/restore}]
+      {{- end }}
+      {{- with include "stampede.serviceAccount" (list . "nodes") }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ int $nodes.terminationGracePeriodSeconds }}
       {{- with $nodes.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq $nodes.spread.hosts "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: {{ $selector }}}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: {matchLabels: {{ $selector }}}
-          {{- end }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -66,7 +77,8 @@ spec:
             - name: STAMPEDE_JOIN
               valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
             {{- include "stampede.trustEnv" . | nindent 12 }}
-          {{- if .Values.backup.continuous }}
+            {{- include "stampede.extraEnv" $nodes | nindent 12 }}
+          {{- if and .Values.backup.continuous .Values.backup.envSecret }}
           envFrom:
             - secretRef: {name: {{ .Values.backup.envSecret | quote }}}
           {{- end }}

@@ -1,4 +1,7 @@
-{{- if .Values.restore.target -}}
+{{- $restore := .Values.restore }}
+{{- /* Otherwise the StatefulSet creates it for its gated pod, so a GitOps tool never prunes it. */}}
+{{- if include "stampede.isRestoringNewRelease" . }}
+---
 # The claim that the first pod will find under its name.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -12,6 +15,12 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   {{- include "stampede.claim" . | nindent 2 }}
+{{- end }}
+{{- if include "stampede.isRestoring" . }}
+{{- $command := ternary (list "recover" "apply") (list "backup" "restore" $restore.target) (empty $restore.target) }}
+{{- $identity := ternary list (list "--identity" "/etc/stampede/identity/identity.txt") (empty $restore.identitySecret) }}
+{{- $config := list "--config" "/etc/stampede/config/shared.toml" "--config" (printf "/etc/stampede/config/%s-0.toml" .Release.Name) }}
+{{- $args := concat $command $restore.args $identity $config }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -20,36 +29,15 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    {{- /* It is placed like a node, because the volume is created where its first pod runs. */}}
-    {{- $placed := dict "jobs" (merge (pick .Values.nodes "nodeSelector" "tolerations") (pick .Values.jobs "podAnnotations")) }}
-    {{- $values := merge $placed (omit .Values "jobs") }}
-    {{- include "stampede.jobPod" (list (dict "Values" $values "Release" .Release) "restore") | nindent 4 }}
+    {{- include "stampede.offlinePod" (list . "restore" "") | nindent 4 }}
       containers:
         - name: restore
-          {{- include "stampede.container" (list . .Values.image) | nindent 10 }}
-          {{- $config := list "--config" "/etc/stampede/config/shared.toml" "--config" (printf "/etc/stampede/config/%s-0.toml" .Release.Name) }}
-          {{- $identity := ternary (list "--identity" "/etc/stampede/identity/identity.txt") list (not (empty .Values.restore.identitySecret)) }}
-          args: {{ concat (list "backup" "restore" .Values.restore.target) .Values.restore.args $identity $config | toJson }}
-          env:
-            {{- include "stampede.trustEnv" . | nindent 12 }}
-          {{- with .Values.backup.envSecret }}
-          envFrom:
-            - secretRef: {name: {{ quote . }}}
-          {{- end }}
           resources: {{ toJson .Values.nodes.resources }}
-          volumeMounts:
+          {{- include "stampede.offlineContainer" (list . $restore.claims $args) | nindent 10 }}
             - {name: data, mountPath: /var/lib/stampede}
             - {name: config, mountPath: /etc/stampede/config, readOnly: true}
             - {name: serial-key, mountPath: /etc/stampede/serial-key, readOnly: true}
             - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
-            {{- if .Values.backup.claim }}
-            {{- /* A restore marks its target, which a rehearsal must never do. */}}
-            - {name: backups, mountPath: /backups, readOnly: {{ has "--rehearsal" .Values.restore.args }}}
-            {{- end }}
-            {{- if .Values.restore.identitySecret }}
-            - {name: identity, mountPath: /etc/stampede/identity, readOnly: true}
-            {{- end }}
-            {{- include "stampede.trustMount" . | nindent 12 }}
       volumes:
         - {name: data, persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-0}}
         - {name: config, configMap: {name: {{ .Release.Name }}-config}}
@@ -57,11 +45,5 @@ spec:
         {{- /* With the node's certificate, the restore can recognise an old node that still runs. */}}
         - name: tls
           secret: {secretName: {{ include "stampede.tlsSecret" (list . "node") | quote }}, defaultMode: 288, optional: true}
-        {{- with .Values.restore.identitySecret }}
-        {{- include "stampede.secretVolume" (list "identity" .) | nindent 8 }}
-        {{- end }}
-        {{- with .Values.backup.claim }}
-        - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
-        {{- end }}
-        {{- include "stampede.trustVolume" . | nindent 8 }}
+        {{- include "stampede.offlineVolumes" (list . $restore.claims $args) | nindent 8 }}
 {{- end }}

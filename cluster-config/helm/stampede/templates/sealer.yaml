@@ -1,4 +1,3 @@
-{{- /* No NetworkPolicy: the drill cuts no links in a namespace that has one. */}}
 {{- if include "stampede.hasSealer" . }}
 {{- $sealer := .Values.sealer }}
 {{- $selector := include "stampede.selector" (list . "sealer") | fromYaml | toJson }}
@@ -8,7 +7,7 @@ kind: Deployment
 metadata:
   {{- include "stampede.metadata" (list . "sealer" "-sealer") | nindent 2 }}
 spec:
-  replicas: {{ if .Values.restore.target }}0{{ else }}{{ int $sealer.replicas }}{{ end }}
+  replicas: {{ if include "stampede.isRestoringNewRelease" . }}0{{ else }}{{ int $sealer.replicas }}{{ end }}
   # A new pod that cannot seal never replaces one that can.
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
@@ -16,10 +15,13 @@ spec:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ include "stampede.podLabels" (list . "sealer" $sealer) }}
       annotations: {{ toJson $sealer.podAnnotations }}
     spec:
       {{- include "stampede.pod" (list . $sealer) | nindent 6 }}
+      {{- with include "stampede.serviceAccount" (list . "sealer") }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # Longer than the pause below, and the 25 s that requests in flight get.
       terminationGracePeriodSeconds: 35
@@ -47,6 +49,7 @@ spec:
           env:
             - {name: STAMPEDE_SERVER, value: {{ include "stampede.addresses" (list . 7700) | quote }}}
             - {name: STAMPEDE_TLS_DIR, value: /etc/stampede/tls}
+            {{- include "stampede.extraEnv" $sealer | nindent 12 }}
           ports:
             - {name: https, containerPort: 7705}
             - {name: metrics, containerPort: 9465}
@@ -88,7 +91,7 @@ metadata:
   {{- include "stampede.metadata" (list . "documents" "-sealer") | nindent 2 }}
   annotations: {{ toJson $sealer.service.annotations }}
 spec:
-  type: {{ $sealer.service.type }}
+  {{- include "stampede.serviceType" $sealer.service | nindent 2 }}
   selector: {{ $selector }}
   ports:
     - {name: https, port: 7705, targetPort: https}

@@ -20,7 +20,7 @@ metadata:
   {{- include "stampede.metadata" (list . "client" "") | nindent 2 }}
   annotations: {{ toJson .Values.service.annotations }}
 spec:
-  type: {{ .Values.service.type }}
+  {{- include "stampede.serviceType" .Values.service | nindent 2 }}
   selector: {{ $selector }}
   ports:
     - {name: client, port: 7700, targetPort: client}
@@ -33,7 +33,7 @@ metadata:
   {{- include "stampede.metadata" (list . "webhook" "-webhook") | nindent 2 }}
   annotations: {{ toJson .Values.gateways.service.annotations }}
 spec:
-  type: {{ .Values.gateways.service.type }}
+  {{- include "stampede.serviceType" .Values.gateways.service | nindent 2 }}
   selector: {{ $selector }}
   ports:
     - {name: webhook, port: 7702, targetPort: webhook}

@@ -2,6 +2,7 @@
 {{- $values := .Values }}
 {{- $count := int $values.nodes.count }}
 {{- $joined := toStrings $values.nodes.joined }}
+{{- $isRestoring := include "stampede.isRestoring" . }}
 
 {{- /* A CronJob's name has at most 52 characters, and a service's name is a DNS label. */}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" .Release.Name) }}
@@ -16,10 +17,15 @@
 {{- fail (printf "nodes.joined has the ordinal %d, but the last pod is %d: remove it, or raise nodes.count" (int .) (sub $count 1)) }}
 {{- end }}
 {{- end }}
-{{- if and .Release.IsInstall $joined (or $values.init $values.restore.target) }}
+{{- if and .Release.IsInstall $joined (or $values.init $isRestoring) }}
 {{- fail "nodes.joined is not empty, but a new cluster has only founding members: set nodes.joined to []" }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $size := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+{{- /* Kubernetes writes a size with a fraction of a byte, such as 1.1Gi, in thousandths. */}}
+{{- if not (or (hasSuffix "m" $size) (eq (include "stampede.bytes" $size) (include "stampede.bytes" $values.nodes.storageSize))) }}
+{{- fail (printf "nodes.storageSize is %s, but a StatefulSet cannot change its %s: follow \"Enlarge the volumes\" in docs/operate/kubernetes.md" $values.nodes.storageSize $size) }}
+{{- end }}
 {{- $running := int .spec.replicas }}
 {{- range untilStep $running $count 1 }}
 {{- if and $running (not (has (toString .) $joined)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $.Release.Name .))) }}
@@ -29,11 +35,58 @@
 {{- end }}
 
 {{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials.key_file" "serialKey" "serials.more_key_files" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
+{{- $known := include "stampede.defaults" . | fromYaml }}
 {{- range $section, $keys := $values.config }}
+{{- if and $known (not (hasKey $known $section)) }}
+{{- fail (printf "config.%s is not a section of the configuration: use one of %s" $section (keys $known | sortAlpha | join ", ")) }}
+{{- end }}
 {{- range $key, $_ := $keys }}
 {{- with get $setBy $section | default (get $setBy (print $section "." $key)) }}
 {{- fail (printf "config.%s.%s belongs to the chart: remove it, and see %s in values.yaml" $section $key .) }}
 {{- end }}
+{{- if and $known (not (hasKey (get $known $section) $key)) }}
+{{- fail (printf "config.%s.%s is not a key of the configuration: use one of %s" $section $key (get $known $section | keys | sortAlpha | join ", ")) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- /* A conflict with a default is only a warning in the notes: small trial clusters run with one. */}}
+{{- range include "stampede.conflicts" . | fromYamlArray }}
+{{- if hasKey (dig "node" dict $values.config) .key }}
+{{- fail .message }}
+{{- end }}
+{{- end }}
+
+{{- range $name := list "nodes" "sealer" "jobs" }}
+{{- with get $values $name }}
+{{- if and (.serviceAccount).annotations (not .serviceAccount.create) }}
+{{- fail (printf "%s.serviceAccount.annotations apply only to an account that the chart creates: set %s.serviceAccount.create, or annotate your own" $name $name) }}
+{{- end }}
+{{- range keys (pick (.podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component") }}
+{{- fail (printf "%s.podLabels has %s, by which the chart selects its pods: remove it" $name .) }}
+{{- end }}
+{{- range .extraEnv }}
+{{- if regexMatch "^(STAMPEDE_.*|POD_NAME|SSL_CERT_FILE)$" .name }}
+{{- fail (printf "%s.extraEnv has %s, which belongs to the chart: remove it, and see config and trustedCAs in values.yaml" $name .name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- range $name, $service := dict "service" $values.service "gateways.service" $values.gateways.service "sealer.service" ($values.sealer).service }}
+{{- if and ($service).loadBalancerSourceRanges (ne $service.type "LoadBalancer") }}
+{{- fail (printf "%s.loadBalancerSourceRanges limits only a load balancer: set %s.type to LoadBalancer, or use networkPolicy" $name $name) }}
+{{- else if and ($service).externalTrafficPolicy (eq $service.type "ClusterIP") }}
+{{- fail (printf "%s.externalTrafficPolicy does not apply to a ClusterIP service: remove it, or change %s.type" $name $name) }}
+{{- end }}
+{{- end }}
+{{- if ($values.networkPolicy).enabled }}
+{{- $from := $values.networkPolicy.from }}
+{{- if and $values.gateways.secret (not ($from).webhook) }}
+{{- fail "networkPolicy would block every payment notification: list the gateways or your proxy in networkPolicy.from.webhook" }}
+{{- else if and $values.monitoring.serviceMonitor.enabled (not ($from).metrics) }}
+{{- fail "networkPolicy would block Prometheus: list it in networkPolicy.from.metrics" }}
+{{- else if and $values.drill.enabled (eq $values.drill.scenario "weekly") (not $values.drill.scenarioConfigMap) }}
+{{- fail "the scenario weekly cuts a link, which the drill cannot do beside another NetworkPolicy: put a copy without the cut into drill.scenarioConfigMap, or turn networkPolicy.enabled off" }}
 {{- end }}
 {{- end }}
 
@@ -67,10 +120,14 @@
 {{- end }}
 {{- end }}
 
+{{- $lacksCredentials := dict }}
+{{- range list "nodes" "jobs" }}
+{{- $_ := set $lacksCredentials . (not (or $values.backup.envSecret (include "stampede.serviceAccount" (list $ .)) (get $values .).extraEnv)) }}
+{{- end }}
 {{- range $name := list "backup" "restore" }}
 {{- $target := (get $values $name).target }}
-{{- if and (hasPrefix "s3://" $target) (not $values.backup.envSecret) }}
-{{- fail (printf "%s.target is in S3, but there are no credentials: set backup.envSecret to a Secret with the AWS_* variables" $name) }}
+{{- if and (hasPrefix "s3://" $target) $lacksCredentials.jobs }}
+{{- fail (printf "%s.target is in S3, but there are no credentials: set backup.envSecret to a Secret with the AWS_* variables, or jobs.serviceAccount for workload identity" $name) }}
 {{- else if and $target (not (regexMatch "^(s3://.+|/backups/[^/.][^/]*)$" $target)) }}
 {{- fail (printf "%s.target is %q: use s3://bucket/prefix, or /backups/FOLDER with backup.claim" $name $target) }}
 {{- else if and (hasPrefix "/" $target) (not $values.backup.claim) }}
@@ -84,15 +141,32 @@
 {{- end }}
 {{- if and $values.backup.continuous (not (hasPrefix "s3://" $values.backup.target)) }}
 {{- fail "backup.continuous needs a target that every node reaches: set backup.target to s3://bucket/prefix" }}
+{{- else if and $values.backup.continuous $lacksCredentials.nodes }}
+{{- fail "backup.continuous makes the nodes write to S3, but they have no credentials: set backup.envSecret, or nodes.serviceAccount for workload identity" }}
+{{- end }}
+{{- /* The units of `stampede backup prune`, which refuses `m`. */}}
+{{- $units := "nanos|[num]s(ec)?|millis|s|secs?|seconds?|mins?|minutes?|h|hrs?|hours?|d|days?|w|wks?|weeks?|months?|y|yrs?|years?|detik|menit|jam|hari|minggu|bulan|tahun" }}
+{{- if and $values.backup.target (not (regexMatch (printf "^[0-9]+ ?(%s)$" $units) $values.backup.keepWithin)) }}
+{{- fail (printf "backup.keepWithin is %s, whose unit is unknown or ambiguous: use min, h, d, w, months or y" $values.backup.keepWithin) }}
 {{- end }}
 
-{{- if $values.restore.target }}
+{{- if $isRestoring }}
+{{- $restore := $values.restore }}
+{{- $name := ternary "restore.claims" "restore.target" (empty $restore.target) }}
+{{- range $restore.claims }}
+{{- if regexMatch (printf "^data-%s-[0-9]+$" $.Release.Name) . }}
+{{- fail (printf "restore.claims has %s, which the new nodes would use: install under another release name" .) }}
+{{- else if not (regexMatch (printf "/claims/%s[/ ]" (regexQuoteMeta .)) (print (join " " $restore.args) " ")) }}
+{{- fail (printf "restore.claims has %s, but the job would not read it: add --from=/claims/%s to restore.args" . .) }}
+{{- end }}
+{{- end }}
+{{- $new := $values.backup.target }}
 {{- if .Release.IsUpgrade }}
-{{- fail "restore.target is set in an upgrade, and would stop every node: pass --set restore.target= once the restore job is complete; to restore again, install a new release" }}
+{{- fail (printf "%s is set in an upgrade, and would stop every node: pass --set restore.target=%s once the restore job is complete; to restore again, install a new release" $name (ternary "" " --set-json 'restore.claims=[]'" (empty $restore.claims))) }}
 {{- else if $values.init }}
-{{- fail "init forms an empty cluster, and restore.target restores an old one: set only one of them" }}
-{{- else if eq $values.restore.target $values.backup.target }}
-{{- fail "backup.target is the same as restore.target, which belongs to the old cluster: give the new cluster another backup.target" }}
+{{- fail (printf "init forms an empty cluster, and %s restores an old one: set only one of them" $name) }}
+{{- else if and $new (or (eq $restore.target $new) (has $new $restore.args) (has (print "--target=" $new) $restore.args)) }}
+{{- fail "backup.target is the target to restore from, which belongs to the old cluster: give the new cluster another backup.target" }}
 {{- else if include "stampede.hasVolumes" . }}
 {{- fail (printf "a restore needs new volumes, but claims named data-%s-N exist: they may hold newer data than the backup, so keep them and install under another release name" .Release.Name) }}
 {{- end }}
@@ -101,6 +175,12 @@
 {{- with lookup "batch/v1" "Job" .Release.Namespace (print .Release.Name "-restore") }}
 {{- if and $.Release.IsUpgrade (not (dig "status" "succeeded" 0 .)) }}
 {{- fail (printf "the job %s has not succeeded, so the nodes would start without the backup: wait for it, or read its log, uninstall the release, delete its volume claims and install again" .metadata.name) }}
+{{- end }}
+{{- end }}
+
+{{- with $values.maintenance }}
+{{- if and (not .args) (or .claims .pod) }}
+{{- fail "the maintenance job has no command: set maintenance.args" }}
 {{- end }}
 {{- end }}
 
