@@ -68,6 +68,21 @@ pub fn index_faults(scan: &LedgerScan) -> Result<Vec<String>, StorageError> {
     Ok(scan.index_faults()?.iter().map(ToString::to_string).collect())
 }
 
+/// Drains or undrains a node, as a drill's call does.
+///
+/// # Errors
+/// The reason for a refusal.
+pub fn set_drained_by_drill<RT, L, S, P>(node: &crate::consensus::Node<RT, L, S, P>, drained: bool) -> Result<(), String>
+where
+    RT: crate::consensus::AsyncRuntime,
+    L: crate::storage::LogStore,
+    S: crate::storage::LedgerStore,
+    P: crate::consensus::Peers,
+    P::Link: crate::consensus::PeerLink<Snapshot = S::Snapshot>,
+{
+    node.set_drained_by_drill(drained)
+}
+
 /// Names the exact credential of a caller, as a node does from feature level 2.
 #[must_use]
 pub const fn with_credential_id(caller: Caller, id: [u8; 8]) -> Caller {

@@ -24,6 +24,7 @@ use stampede_chaos::host::watchdog;
 use stampede_chaos::run::interrupt::Interrupt;
 use stampede_chaos::run::outcome;
 use stampede_chaos::scenario::Scenario;
+use stampede_chaos::testing::DrilledCluster;
 use stampede_chaos::{say, say_aside};
 
 #[global_allocator]
@@ -93,16 +94,14 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
             suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?)
         }
-        Command::Doctor { node_binary } => {
-            let node = find_node_binary(node_binary.as_deref(), &std::env::current_exe()?)?;
-            doctor::examine_and_print(&node)
-        }
-        Command::Heal { folder, cluster, target } => heal_runs(&folder, cluster.as_deref(), &target),
+        Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),
+        Command::Heal { folder, cluster, force, target } => heal_runs(&folder, cluster.as_deref(), &target, force),
         Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
             Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default()).map(|()| Exit::Held),
             Err(error) => Ok(usage(&error)),
         },
         Command::KubernetesLink(link) => link.change().map(|()| Exit::Held),
+        Command::LinkSidecar(sidecar) => sidecar.execute().map(|()| Exit::Held),
         Command::Generate(what) => {
             print_output(&cli::generate::run(&what)?)?;
             Ok(Exit::Held)
@@ -119,20 +118,20 @@ fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCo
     Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
 }
 
-fn heal_runs(folder: &Path, cluster: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
-    let found = target.discover(&std::env::current_exe()?, false).and_then(|found| match found {
-        Some(found) => Ok((ClusterFile::parse_confirmed(found.text)?, found.leftovers)),
-        None => Ok((load_confirmed_commands(cluster)?, Vec::new())),
-    });
-    let (confirmed, leftovers) = match found {
-        Ok(found) => found,
-        Err(error) => return Ok(usage(&error)),
-    };
-    for leftover in leftovers {
-        leftover.undo()?;
-        say!("healed   {}", leftover.what);
+fn examine(node_binary: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
+    match DrilledCluster::find(None, target) {
+        Ok(Some(cluster)) => cluster.examine(),
+        Ok(None) => doctor::examine_and_print(&find_node_binary(node_binary, &std::env::current_exe()?)?),
+        Err(error) => Ok(usage(&error)),
     }
-    heal::heal_and_print(folder, &confirmed)
+}
+
+fn heal_runs(folder: &Path, cluster: Option<&Path>, target: &Target, is_forced: bool) -> anyhow::Result<Exit> {
+    match DrilledCluster::find(cluster, target) {
+        Ok(Some(cluster)) => cluster.heal(folder, is_forced),
+        Ok(None) => heal::heal_and_print(folder, &ConfirmedCommands::default()),
+        Err(error) => Ok(usage(&error)),
+    }
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {

@@ -5,6 +5,8 @@ use crate::history::{PaymentName, Place, Request, Text, order_text, wire};
 use crate::model::Ledger;
 use crate::proto::{admin, v1};
 
+pub use crate::cluster::target::sidecar::{LinkSidecar, PodLink, Terms};
+pub use crate::commands::external::{DrilledCluster, plan_on_test_cluster};
 pub use crate::history::cluster::repair::{ListedRepair, RepairSample};
 pub use crate::history::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, TransferFailed};
 pub use crate::model::documents::DocumentCommand;

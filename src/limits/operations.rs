@@ -39,6 +39,9 @@ pub const HEALTH_POLL_TIMEOUT: Duration = Duration::from_secs(2);
 pub const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval of the check whether a drained node is the leader.
 pub const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Lifetime of a drain by a drill, which may be killed before it undoes the drain. It is far longer
+/// than a fault needs, and leaves slack for a promise of five minutes.
+pub(crate) const DRILL_DRAIN_MAX: Duration = Duration::from_secs(4 * 60);
 /// Range of the refresh interval of a command that repeats its output.
 pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
 pub const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);

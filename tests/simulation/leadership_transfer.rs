@@ -1,5 +1,7 @@
 //! Leadership transfer scenarios with drained and dead nodes.
 
+use stampede::testing::set_drained_by_drill;
+
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SimNode};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
 use crate::world::sleep;
@@ -67,4 +69,48 @@ fn leadership_is_stable_when_all_nodes_are_drained() {
         sleep(A_WHILE).await;
         assert_eq!(leader_and_term(&cluster), before);
     });
+}
+
+#[test]
+fn drill_drains_only_the_leader_of_a_cluster_in_full_service() {
+    when_idle(|cluster, [leader, follower, _]| async move {
+        let drain = |node_id| set_drained_by_drill(&node(&cluster, node_id), true);
+        assert_eq!(drain(follower), Err(format!("node {follower} is not the leader")));
+
+        node(&cluster, follower).set_drained(true);
+        assert_eq!(set_drained_by_drill(&node(&cluster, follower), false), Ok(()));
+        sleep(A_WHILE).await;
+        assert_eq!(drain(leader), Err(format!("node {follower} is draining")), "the operator's drain stays");
+
+        node(&cluster, follower).set_drained(false);
+        sleep(A_WHILE).await;
+        assert_eq!(drain(leader), Ok(()));
+        sleep(A_WHILE).await;
+        let (next, _) = leader_and_term(&cluster);
+        assert_eq!(drain(next), Err(format!("node {leader} is draining")));
+
+        node(&cluster, leader).set_drained(false);
+        sleep(A_WHILE).await;
+        assert!(!node(&cluster, leader).status().draining, "an operator undoes a drill's drain");
+        cluster.crash(leader);
+        sleep(ELECTION_TIMEOUT_MAX + A_WHILE).await;
+        assert_eq!(drain(next), Err(format!("node {leader} does not respond")));
+    });
+}
+
+#[test]
+fn drain_by_a_drill_expires_within_five_minutes_and_an_operators_does_not() {
+    let script = |cluster: Cluster, _workload| async move {
+        sleep(A_WHILE).await;
+        let (leader, _) = leader_and_term(&cluster);
+        let nodes = [leader, others(leader)[0]].map(|node_id| node(&cluster, node_id));
+        assert_eq!(set_drained_by_drill(&nodes[0], true), Ok(()));
+        nodes[1].set_drained(true);
+        sleep(A_WHILE * 200).await;
+        assert!(nodes[0].status().draining);
+        assert_eq!(set_drained_by_drill(&nodes[0], true), Ok(()), "a retry succeeds, and extends nothing");
+        sleep(A_WHILE * 100).await;
+        assert_eq!(nodes.map(|node| node.status().draining), [false, true]);
+    };
+    run_scenario(0, |_| (), script);
 }

@@ -20,6 +20,7 @@ use stampede_chaos::limits;
 use stampede_chaos::run::monitoring::Monitoring;
 use stampede_chaos::run::production::Consent;
 use stampede_chaos::scenario::Span;
+use stampede_chaos::testing::LinkSidecar;
 
 #[derive(Parser)]
 #[command(
@@ -139,8 +140,11 @@ pub(crate) enum Command {
         #[command(flatten)]
         gate: Gate,
     },
-    /// Test which kinds of fault work on this machine, and list the scenarios that can run.
+    /// Test which kinds of fault work on this machine, and list the scenarios that can run. With
+    /// --target, list that cluster's running drill and leftover faults instead.
     Doctor {
+        #[command(flatten)]
+        target: Target,
         /// The stampede program (default: next to this tool, or target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
@@ -156,6 +160,9 @@ pub(crate) enum Command {
         /// names is never run.
         #[arg(long, conflicts_with = "target")]
         cluster: Option<PathBuf>,
+        /// Undo the cluster's faults even while a drill holds its lease.
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         target: Target,
     },
@@ -168,6 +175,9 @@ pub(crate) enum Command {
     /// Cut or heal a link between two pods. A drill with --target kubernetes runs this command.
     #[command(name = network_policy::COMMAND, hide = true)]
     KubernetesLink(network_policy::Link),
+    /// Make a link between two containers slow or lossy. A drill with --target runs this command.
+    #[command(subcommand, hide = true)]
+    LinkSidecar(LinkSidecar),
     /// Generate shell completions or manual pages.
     #[command(subcommand)]
     Generate(generate::Generate),

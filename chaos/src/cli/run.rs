@@ -15,6 +15,7 @@ use stampede_chaos::run::production::NotStarted;
 use stampede_chaos::run::progress::ProgressMode;
 use stampede_chaos::run::{self, Options, tui};
 use stampede_chaos::scenario::{Scenario, Share};
+use stampede_chaos::testing::plan_on_test_cluster;
 use stampede_chaos::{say, say_aside};
 
 use super::RunArguments;
@@ -120,14 +121,12 @@ fn admit(
         scenario.traffic.shares.through_rest = Share::default();
     }
     if health.is_test_cluster() {
+        say!("{}", plan_on_test_cluster(scenario, seed, health).trim_end());
         return Ok(());
     }
     let through_webhook = &mut scenario.traffic.shares.through_webhook;
     if let Some(problem) = health.webhook_problem.as_ref().filter(|_| *through_webhook > Share::default()) {
-        // A cluster without gateways has no such port. A file that names one, though, expects it.
-        if arguments.cluster.is_some() {
-            return Err(NotStarted::unfit(format!("{problem}; check its address, or set traffic.shares.through_webhook to 0")));
-        }
+        // A cluster without gateway secrets has no such port.
         say!("note       no payment goes through a webhook, because {problem}");
         *through_webhook = Share::default();
     }

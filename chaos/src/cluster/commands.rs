@@ -16,9 +16,9 @@ use nix::unistd::Pid;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use super::fetch_status;
-use super::file::UndoableCommand;
+use super::file::{ExternalNode, UndoableCommand};
 use super::process_state::{Exit, ProcessState};
+use super::{Node, fetch_status};
 use crate::host::undo::{Journal, Undo, UndoCommand};
 use crate::limits;
 
@@ -75,7 +75,7 @@ impl Runner {
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
     pub(super) async fn run_with_undo(&self, line: &[String], recall: &UndoCommand) -> anyhow::Result<()> {
-        self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")?;
+        self.mark_pending(recall)?;
         self.run(line).await
     }
 
@@ -86,16 +86,22 @@ impl Runner {
         self.mark_undone(recall)
     }
 
-    fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
+    pub(super) fn mark_pending(&self, recall: &UndoCommand) -> anyhow::Result<()> {
+        self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")
+    }
+
+    pub(super) fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.journal.done(&Undo::Recall(recall.clone())).context("writing the undo journal")
     }
 }
 
 /// The commands of one node. A pair is missing only if the scenario does not need it.
 pub(super) struct Commands {
-    runner: Runner,
+    pub(super) runner: Runner,
     /// `kill`, and `start` to undo it.
     kill: Option<UndoableCommand>,
+    /// `stop`, and the same `start`.
+    stop: Option<UndoableCommand>,
     /// `pause`, and `resume` to undo it.
     pause: Option<UndoableCommand>,
     /// It was paused and not resumed.
@@ -103,8 +109,9 @@ pub(super) struct Commands {
 }
 
 impl Commands {
-    pub(super) fn new(runner: Runner, kill: Option<UndoableCommand>, pause: Option<UndoableCommand>) -> Self {
-        Self { runner, kill, pause, is_paused: AtomicBool::new(false) }
+    pub(super) fn new(runner: Runner, node: &ExternalNode) -> Self {
+        let ExternalNode { kill, stop, pause, .. } = node.clone();
+        Self { runner, kill, stop, pause, is_paused: AtomicBool::new(false) }
     }
 
     pub(super) async fn start(&self, life: &ProcessState) -> anyhow::Result<()> {
@@ -113,20 +120,24 @@ impl Commands {
         life.record_start(0)
     }
 
+    pub(super) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
+        self.terminate(life, "kill", self.kill.as_ref()).await
+    }
+
     /// The process counts as exited once the node stops responding, or a different process
     /// responds.
-    pub(super) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
+    async fn terminate(&self, life: &ProcessState, name: &str, command: Option<&UndoableCommand>) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
         }
-        let (kill, start) = self.kill.as_ref().context("the cluster file has no command for kill")?;
+        let (line, start) = command.with_context(|| format!("the cluster file has no command for {name}"))?;
         life.expect_exit(true);
         let begun = Instant::now();
-        self.runner.run_with_undo(kill, start).await?;
+        self.runner.run_with_undo(line, start).await?;
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
-            // The kill has ended the pause too.
+            // The exit has ended the pause too.
             self.runner.mark_undone(resume)?;
         }
         tokio::spawn(wait_for_exit(life.clone(), begun));
@@ -157,7 +168,17 @@ impl Commands {
     }
 }
 
-/// `begun` is when the kill began. A supervisor may have restarted the node since.
+impl Node {
+    /// Sends SIGTERM, or runs the `stop` command. Returns whether the node was running.
+    pub(crate) async fn stop_gracefully(&self) -> anyhow::Result<bool> {
+        match self.commands() {
+            Some(commands) => commands.terminate(self.state(), "stop", commands.stop.as_ref()).await,
+            None => self.stop(),
+        }
+    }
+}
+
+/// `begun` is when the command began. A supervisor may have restarted the node since.
 async fn wait_for_exit(life: ProcessState, begun: Instant) {
     let mut missed_polls = 0;
     while missed_polls < limits::MISSED_POLLS_UNTIL_DOWN {

@@ -3,9 +3,9 @@
 //! the examples in `clusters/`.
 //!
 //! A command is a list of strings, run without a shell. `{id}` and the names of a node's
-//! `variables` are placeholders. In `cut` and `heal`, `{from}` and `{to}` are the ids of the sender
-//! and the receiver, and `{from.NAME}` and `{to.NAME}` their variables. `{{` and `}}` are literal
-//! braces.
+//! `variables` are placeholders. In a link's commands, `{from}` and `{to}` are the ids of the
+//! sender and the receiver, and `{from.NAME}` and `{to.NAME}` their variables. `{{` and `}}` are
+//! literal braces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -18,14 +18,20 @@ use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use serde::Deserialize;
 
+use super::links::LinkCommands;
+use super::live::drain;
 use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::{Dialer, Direction, External, Identity, client_config};
+use crate::host::network::{Dialer, External, Identity, client_config};
 use crate::host::undo::{ConfirmedCommands, UndoCommand};
 use crate::model::serial_code::SerialCodes;
 use crate::scenario::{FaultEffect, FaultKind, Scenario, Share};
 
 /// A command line, and the command that undoes it.
 pub(super) type UndoableCommand = (Vec<String>, UndoCommand);
+
+/// The placeholders of `impair`, which stay until a fault fires.
+pub(super) const NETEM: &str = "{netem}";
+pub(super) const SECONDS: &str = "{seconds}";
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -65,11 +71,14 @@ struct NodeEntry {
 #[serde(deny_unknown_fields, default)]
 struct Templates {
     kill: Option<Template>,
+    stop: Option<Template>,
     start: Option<Template>,
     pause: Option<Template>,
     resume: Option<Template>,
     cut: Option<Template>,
     heal: Option<Template>,
+    impair: Option<Template>,
+    restore: Option<Template>,
 }
 
 type Template = Vec<String>;
@@ -77,7 +86,7 @@ type Template = Vec<String>;
 /// A parsed cluster file, with placeholders expanded and credentials read.
 #[derive(Debug, Clone)]
 pub struct ClusterFile {
-    /// The original text.
+    /// The text, with absolute paths to the credentials, so that a copy works in any folder.
     pub(super) text: String,
     pub(super) name: String,
     /// Only a cluster without drill ledgers needs it, and `gateways` too.
@@ -86,13 +95,15 @@ pub struct ClusterFile {
     /// False if the client addresses pass only gRPC, as behind some proxies.
     pub(super) has_rest: bool,
     pub(super) nodes: Vec<ExternalNode>,
-    pub(super) cuts: BTreeMap<Direction, UndoableCommand>,
+    pub(super) cuts: LinkCommands,
+    pub(super) impairments: LinkCommands,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct ExternalNode {
     pub(super) address: NodeAddress,
     pub(super) kill: Option<UndoableCommand>,
+    pub(super) stop: Option<UndoableCommand>,
     pub(super) pause: Option<UndoableCommand>,
 }
 
@@ -129,6 +140,7 @@ impl ClusterFile {
             "serial_key_file must hold 64 hexadecimal digits"
         );
         let credentials = Credentials::read(&file, folder)?;
+        let text = with_absolute_credentials(text, folder)?;
         Ok(Self { serial_key, gateways, ..Self::without_secrets(text, file, &credentials)? })
     }
 
@@ -137,18 +149,33 @@ impl ClusterFile {
         ensure!(ids.len() == file.nodes.len(), "nodes.id: two nodes have the same id");
         ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
         let nodes = file.nodes.iter().map(|node| external_node(node, &file.commands, credentials));
-        let (nodes, cuts) = (nodes.collect::<anyhow::Result<_>>()?, cuts(&file.nodes, &file.commands)?);
-        Ok(Self { text, name: file.name, serial_key: None, gateways: None, has_rest: file.rest != Some(false), nodes, cuts })
+        let (nodes, commands) = (nodes.collect::<anyhow::Result<_>>()?, &file.commands);
+        let cuts = link_commands(&file.nodes, ["cut", "heal"], [&commands.cut, &commands.heal], "cut")?;
+        let impairments =
+            link_commands(&file.nodes, ["impair", "restore"], [&commands.impair, &commands.restore], "impairment")?;
+        let has_rest = file.rest != Some(false);
+        Ok(Self { text, name: file.name, serial_key: None, gateways: None, has_rest, nodes, cuts, impairments })
     }
 
-    /// The undo commands that the file at `path` authorises. Clean-up needs none of its secrets, so
-    /// they are not read.
+    /// As [`Self::load`], without the secrets. Most of a clean-up needs no credentials either, so
+    /// any that cannot be read are left out.
+    pub(crate) fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
+        let read = || Self::parse_for_clean_up(std::fs::read_to_string(path)?, path.canonicalize()?.parent().unwrap_or(path));
+        read().with_context(|| format!("cluster file {}", path.display()))
+    }
+
+    pub(crate) fn parse_for_clean_up(text: String, folder: &Path) -> anyhow::Result<Self> {
+        let file = toml::from_str(&text)?;
+        let credentials = Credentials::read(&file, folder).unwrap_or_default();
+        Self::without_secrets(text, file, &credentials)
+    }
+
+    /// The undo commands that the file at `path` authorises.
     ///
     /// # Errors
     /// The file cannot be read, or is invalid.
     pub fn load_confirmed(path: &Path) -> anyhow::Result<ConfirmedCommands> {
-        let read = || Self::parse_confirmed(std::fs::read_to_string(path)?);
-        read().with_context(|| format!("cluster file {}", path.display()))
+        Ok(Self::load_for_clean_up(path)?.confirmed())
     }
 
     /// As [`Self::load_confirmed`], for the text of a file.
@@ -156,15 +183,17 @@ impl ClusterFile {
     /// # Errors
     /// The text is invalid.
     pub fn parse_confirmed(text: String) -> anyhow::Result<ConfirmedCommands> {
-        let file = toml::from_str(&text)?;
-        Ok(Self::without_secrets(text, file, &Credentials::default())?.confirmed())
+        Ok(Self::parse_for_clean_up(text, Path::new("."))?.confirmed())
     }
 
     /// The undo commands that this file authorises.
     #[must_use]
     pub fn confirmed(&self) -> ConfirmedCommands {
         let of_nodes = self.nodes.iter().flat_map(|node| node.kill.iter().chain(&node.pause));
-        of_nodes.chain(self.cuts.values()).map(|(_, recall)| recall.command.clone()).collect()
+        let all = of_nodes.chain(self.cuts.values()).chain(self.impairments.values());
+        let mut confirmed = all.map(|(_, recall)| recall.command.clone()).collect();
+        self.nodes.iter().for_each(|node| drain::confirm_undo(&node.address, &mut confirmed));
+        confirmed
     }
 
     /// Gives a scenario for three nodes the size of a larger cluster, if each of its faults hits
@@ -173,7 +202,7 @@ impl ClusterFile {
     pub fn resized(&self, mut scenario: Scenario) -> Scenario {
         let suits_any_size = |kind: FaultKind| {
             !kind.role().is_empty()
-                || kind == FaultKind::KillAll
+                || matches!(kind, FaultKind::KillAll | FaultKind::LossyLinks)
                 || matches!(kind.effect(), FaultEffect::StopsNotices | FaultEffect::SlowsNotices)
         };
         if scenario.cluster.nodes == 3 && scenario.faults.kinds().all(suits_any_size) {
@@ -197,9 +226,10 @@ impl ClusterFile {
         let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
         ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
         let share = scenario.traffic.shares.through_webhook;
-        if share > Share::default() {
+        // A live drill does without webhooks if it must.
+        if share > Share::default() && self.serial_key.is_some() {
             ensure!(
-                self.gateways.is_some() || self.serial_key.is_none(),
+                self.gateways.is_some(),
                 "traffic.shares.through_webhook is {share}, but this file lacks midtrans_keys_file and xendit_tokens_file: \
                  add them, or remove serial_key_file for a live drill"
             );
@@ -220,10 +250,12 @@ impl ClusterFile {
     fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
         let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| self.nodes.iter().all(|node| of(node).is_some());
         let (is_there, commands) = match kind.effect() {
-            FaultEffect::Ends if !kind.is_orderly() => (has(|node| &node.kill), "kill and start"),
+            FaultEffect::Ends if kind.is_orderly() => (has(|node| &node.stop), "stop"),
+            FaultEffect::Ends => (has(|node| &node.kill), "kill and start"),
             FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
             FaultEffect::Cuts => (!self.cuts.is_empty(), "cut and heal"),
-            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => return Ok(()),
+            FaultEffect::Slows | FaultEffect::LosesPackets => (!self.impairments.is_empty(), "impair and restore"),
+            FaultEffect::Drains | FaultEffect::StopsNotices | FaultEffect::SlowsNotices => return Ok(()),
             _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
         ensure!(is_there, "this cluster file has no command for {commands}, which {} needs", kind.name());
@@ -264,6 +296,17 @@ impl Credentials {
     }
 }
 
+fn with_absolute_credentials(text: String, folder: &Path) -> anyhow::Result<String> {
+    let (mut file, mut text): (toml::Table, _) = (text.parse()?, text);
+    for key in ["tls_dir", "api_key_file"] {
+        if let Some(toml::Value::String(path)) = file.get_mut(key) {
+            *path = std::path::absolute(folder.join(&*path))?.display().to_string();
+            text = file.to_string();
+        }
+    }
+    Ok(text)
+}
+
 /// With an API key, the folder needs only `ca.crt`.
 fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
     let file = folder.join("ca.crt");
@@ -287,15 +330,11 @@ fn external_node(node: &NodeEntry, commands: &Templates, credentials: &Credentia
     let id = node.id;
     let values = placeholders("", node);
     let taken = |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
-        undoable_command(
-            names,
-            does.as_ref().zip(undoes.as_ref()),
-            does.is_some() != undoes.is_some(),
-            &values,
-            format!("{what} of node {id}"),
-        )
+        undoable_command(names, [does, undoes], &values, format!("{what} of node {id}"))
     };
     let address = |name: &str, address: &str| checked_address(address).with_context(|| format!("nodes.{name} of node {id}"));
+    // After a kill and after a stop, the journal has the same step.
+    let start = commands.stop.as_ref().and(commands.start.clone());
     Ok(ExternalNode {
         address: NodeAddress {
             node: id,
@@ -305,23 +344,27 @@ fn external_node(node: &NodeEntry, commands: &Templates, credentials: &Credentia
             door: credentials.dialer(node)?,
         },
         kill: taken(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
+        stop: taken(["stop", "start"], &commands.stop, &start, "the kill")?,
         pause: taken(["pause", "resume"], &commands.pause, &commands.resume, "the pause")?,
     })
 }
 
-fn cuts(nodes: &[NodeEntry], commands: &Templates) -> anyhow::Result<BTreeMap<Direction, UndoableCommand>> {
-    let mut cuts = BTreeMap::new();
+fn link_commands(
+    nodes: &[NodeEntry],
+    names: [&str; 2],
+    pair: [&Option<Template>; 2],
+    noun: &str,
+) -> anyhow::Result<LinkCommands> {
+    let mut links = BTreeMap::new();
     for (from, to) in nodes.iter().flat_map(|from| nodes.iter().map(move |to| (from, to))) {
         if from.id == to.id {
             continue;
         }
         let values = [placeholders("from", from), placeholders("to", to)].into_iter().flatten().collect();
-        let (cut, heal) = (commands.cut.as_ref(), commands.heal.as_ref());
-        let what = format!("the cut from node {} to node {}", from.id, to.id);
-        let taken = undoable_command(["cut", "heal"], cut.zip(heal), cut.is_some() != heal.is_some(), &values, what)?;
-        cuts.extend(taken.map(|taken| ((from.id, to.id), taken)));
+        let taken = undoable_command(names, pair, &values, format!("the {noun} from node {} to node {}", from.id, to.id))?;
+        links.extend(taken.map(|taken| ((from.id, to.id), taken)));
     }
-    Ok(cuts)
+    Ok(links)
 }
 
 /// The values of a node's placeholders. `side` is `from` or `to` in a link command, and empty
@@ -333,20 +376,24 @@ fn placeholders(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
     variables.chain([(id, node.id.to_string())]).collect()
 }
 
-/// Expands a command and its undo command. `is_half` means that the file has only one of the two.
+/// Expands a command and its undo command.
 fn undoable_command(
     names: [&str; 2],
-    templates: Option<(&Template, &Template)>,
-    is_half: bool,
+    [one, other]: [&Option<Template>; 2],
     values: &BTreeMap<String, String>,
     what: String,
 ) -> anyhow::Result<Option<UndoableCommand>> {
     let [does, undoes] = names;
-    ensure!(!is_half, "commands.{does} and commands.{undoes}: give both or neither, because one undoes the other");
-    let Some((one, other)) = templates else { return Ok(None) };
+    ensure!(
+        one.is_some() == other.is_some(),
+        "commands.{does} and commands.{undoes}: give both or neither, because one undoes the other"
+    );
+    let (Some(one), Some(other)) = (one, other) else { return Ok(None) };
     let line = |name: &str, template: &Template| {
         ensure!(!template.is_empty(), "commands.{name} is empty");
-        let words = template.iter().map(|word| expand(word, values)).collect::<anyhow::Result<Vec<_>>>();
+        let kept = [NETEM, SECONDS].into_iter().filter(|_| name == "impair");
+        let values = kept.map(|it| (it.trim_matches(['{', '}']).to_owned(), it.to_owned())).chain(values.clone()).collect();
+        let words = template.iter().map(|word| expand(word, &values)).collect::<anyhow::Result<Vec<_>>>();
         words.with_context(|| format!("commands.{name}, for {what}"))
     };
     let (one, command) = (line(does, one)?, line(undoes, other)?);
@@ -454,6 +501,20 @@ mod tests {
     }
 
     #[test]
+    fn only_impair_has_the_placeholders_of_a_fault() {
+        let with_restore =
+            |word| read(&format!("{}impair = ['{{to}}: {{netem}}', '{{seconds}}']\nrestore = ['{word}']", EXAMPLES[0].1));
+        assert_eq!(with_restore("{to}").unwrap().impairments[&(1, 3)].0, ["3: {netem}", "{seconds}"]);
+        assert!(format!("{:#}", with_restore("{netem}").unwrap_err()).contains("{netem} is unknown"));
+    }
+
+    #[test]
+    fn live_drill_needs_no_webhook_address() {
+        let file = read(&EXAMPLES[0].1.replace("webhook = ", "# webhook = ")).unwrap();
+        file.serves(&Scenario::load("weekly").unwrap().0).unwrap();
+    }
+
+    #[test]
     fn errors_name_missing_or_unknown_key() {
         let of_cut = "{from.host}";
         for (text, expected) in [
@@ -501,9 +562,9 @@ mod tests {
 
     #[test]
     fn unsupported_fault_is_rejected_by_name() {
-        let without = |commands: [&str; 2]| {
+        let without = |commands: &str| {
             let mut file: toml::Table = EXAMPLES[0].1.parse().unwrap();
-            file["commands"].as_table_mut().unwrap().retain(|name, _| !commands.contains(&name));
+            file["commands"].as_table_mut().unwrap().retain(|name, _| !commands.split(' ').any(|it| it == name));
             file.to_string()
         };
         let refused = |text: &str, scenario: &str| {
@@ -511,9 +572,10 @@ mod tests {
             format!("{:#}", read(text).unwrap().serves(&scenario).expect_err("it cannot"))
         };
         for (commands, scenario, expected) in [
-            (["kill", "start"], "leader-kill", "no command for kill and start, which kill-leader needs"),
-            (["pause", "resume"], "pause-leader", "no command for pause and resume, which pause-leader needs"),
-            (["cut", "heal"], "isolate-leader", "no command for cut and heal, which isolate-leader needs"),
+            ("kill stop start", "leader-kill", "no command for kill and start, which kill-leader needs"),
+            ("stop", "rolling-restart", "no command for stop, which stop-follower needs"),
+            ("pause resume", "pause-leader", "no command for pause and resume, which pause-leader needs"),
+            ("cut heal", "isolate-leader", "no command for cut and heal, which isolate-leader needs"),
         ] {
             let error = refused(&without(commands), scenario);
             assert!(error.contains(expected), "{error}");
@@ -521,9 +583,9 @@ mod tests {
         for (scenario, expected) in [
             ("power-cut", "is supported only on nodes that the tool starts itself"),
             ("clock-jump", "is supported only on nodes"),
-            ("rolling-restart", "stop-follower is supported only on nodes"),
+            ("lossy-links", "no command for impair and restore"),
             ("certificate-rotation", "cluster.tls is supported only on nodes"),
-            ("slow-link", "slow-leader is supported only on nodes"),
+            ("slow-link", "no command for impair and restore, which slow-leader needs"),
             ("casn2024-full", "traffic.bulk is supported only"),
             ("stamp-documents", "[documents] is supported only"),
             ("portal-webhooks", "[portals] is supported only"),

@@ -1,25 +1,35 @@
-//! Partitions of an external cluster: a `cut` and a `heal` command for each directed link.
+//! Link faults of an external cluster. Each directed link has the commands `cut` and `heal`, and
+//! `impair` and `restore`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::try_join_all;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::commands::Runner;
-use super::file::UndoableCommand;
-use crate::host::network::Direction;
+use super::file::{NETEM, SECONDS, UndoableCommand};
+use crate::host::network::switch::sidecar::to_netem;
+use crate::host::network::{Direction, Impairment};
+use crate::host::undo::UndoCommand;
+use crate::limits;
+
+pub(super) type LinkCommands = BTreeMap<Direction, UndoableCommand>;
 
 pub struct Links {
     runner: Runner,
     /// `cut`, and `heal` to undo it.
-    commands: BTreeMap<Direction, UndoableCommand>,
-    cut: Mutex<BTreeSet<Direction>>,
+    cuts: LinkCommands,
+    /// `impair`, and `restore` to undo it.
+    impairments: LinkCommands,
+    /// The undo command of each link that has a fault.
+    faulty: Mutex<BTreeMap<Direction, UndoCommand>>,
 }
 
 impl Links {
-    pub(super) fn new(runner: Runner, commands: BTreeMap<Direction, UndoableCommand>) -> Self {
-        Self { runner, commands, cut: Mutex::default() }
+    pub(super) fn new(runner: Runner, cuts: LinkCommands, impairments: LinkCommands) -> Self {
+        Self { runner, cuts, impairments, faulty: Mutex::default() }
     }
 
     /// Cuts the links that are not cut yet, concurrently.
@@ -27,39 +37,50 @@ impl Links {
     /// # Errors
     /// A command failed.
     pub async fn cut(&self, directions: &[Direction]) -> anyhow::Result<()> {
-        let commands = directions.iter().map(|direction| anyhow::Ok((*direction, self.commands_for(*direction)?)));
-        let mut commands = commands.collect::<anyhow::Result<Vec<_>>>()?;
-        commands.retain(|(direction, _)| self.cut_links().insert(*direction));
-        try_join_all(commands.into_iter().map(|(_, (cut, heal))| self.runner.run_with_undo(cut, heal))).await.map(drop)
+        self.inject(&self.cuts, directions, String::clone).await
     }
 
-    /// Heals every link that is cut.
+    /// Impairs links, concurrently, for a fault that `lasts` so long once all commands have ended.
+    pub(crate) async fn impair(
+        &self,
+        directions: &[Direction],
+        impairment: &Impairment,
+        lasts: Duration,
+    ) -> anyhow::Result<()> {
+        let (netem, seconds) = (to_netem(impairment), (lasts + limits::COMMAND_DEADLINE).as_secs().to_string());
+        self.inject(&self.impairments, directions, |word| word.replace(NETEM, &netem).replace(SECONDS, &seconds)).await
+    }
+
+    async fn inject(
+        &self,
+        of: &LinkCommands,
+        directions: &[Direction],
+        fill: impl Fn(&String) -> String,
+    ) -> anyhow::Result<()> {
+        let mut commands = Vec::new();
+        for direction in directions {
+            let (line, undo) = of.get(direction).context("the cluster file has no commands for this fault of a link")?;
+            if self.faulty.lock().insert(*direction, undo.clone()).is_none() {
+                commands.push((line.iter().map(&fill).collect::<Vec<_>>(), undo));
+            }
+        }
+        try_join_all(commands.iter().map(|(line, undo)| self.runner.run_with_undo(line, undo))).await.map(drop)
+    }
+
+    /// Heals every link that is cut or impaired.
     ///
     /// # Errors
     /// A command failed.
     pub async fn join(&self) -> anyhow::Result<()> {
-        let cut = std::mem::take(&mut *self.cut_links());
-        try_join_all(cut.into_iter().map(|direction| async move {
-            let (_, heal) = self.commands_for(direction)?;
-            self.runner.undo(heal).await
-        }))
-        .await
-        .map(drop)
-    }
-
-    fn commands_for(&self, direction: Direction) -> anyhow::Result<&UndoableCommand> {
-        self.commands.get(&direction).context("the cluster file has no commands for cut and heal")
-    }
-
-    fn cut_links(&self) -> MutexGuard<'_, BTreeSet<Direction>> {
-        self.cut.lock()
+        let faulty = std::mem::take(&mut *self.faulty.lock());
+        try_join_all(faulty.values().map(|undo| self.runner.undo(undo))).await.map(drop)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::undo::{Journal, UndoCommand, pending};
+    use crate::host::undo::{Journal, pending};
 
     #[tokio::test]
     async fn link_is_cut_once_and_all_cuts_are_healed() {
@@ -73,7 +94,7 @@ mod tests {
         };
         let journal = Journal::create(folder.path()).unwrap();
         let runner = Runner { output_path: folder.path().join("commands.log"), journal };
-        let links = Links::new(runner, [(1, 2), (2, 1)].map(command).into());
+        let links = Links::new(runner, [(1, 2), (2, 1)].map(command).into(), LinkCommands::new());
         links.cut(&[(1, 2)]).await.unwrap();
         links.cut(&[(1, 2), (2, 1)]).await.unwrap();
         assert_eq!(pending(folder.path()).unwrap().len(), 2);

@@ -102,6 +102,10 @@ impl Node {
         }
     }
 
+    pub(super) fn commands(&self) -> Option<&Commands> {
+        if let Control::Commands(commands) = &self.control { Some(commands) } else { None }
+    }
+
     /// Whether the node is a child of the tool.
     #[must_use]
     pub fn is_local(&self) -> bool {

@@ -22,7 +22,7 @@ use crate::host::undo::Journal;
 use crate::host::watchdog::Watchdog;
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole};
-use crate::scenario::Scenario;
+use crate::scenario::{FaultEffect, Scenario};
 
 impl Cluster {
     /// Asks the nodes whether they support a live drill, and creates handles to them. It writes
@@ -61,7 +61,7 @@ impl Cluster {
         let watchdog = Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
         let runner = Runner { output_path: root.join("commands.log"), journal };
         let node = |found: &ExternalNode| {
-            let commands = Commands::new(runner.clone(), found.kill.clone(), found.pause.clone());
+            let commands = Commands::new(runner.clone(), found);
             let dialer = &found.address.door;
             let dialer = ledger.map_or_else(|| dialer.clone(), |ledger| dialer.in_drill(ledger.facts.drill_id));
             Node::new(NodeAddress { door: dialer, ..found.address.clone() }, Control::Commands(commands), recorder.clone())
@@ -69,7 +69,7 @@ impl Cluster {
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),
             network: None,
-            links: Some(Links::new(runner.clone(), file.cuts.clone())),
+            links: Some(Links::new(runner.clone(), file.cuts.clone(), file.impairments.clone())),
             member_commands: None,
             certificates: None,
             serial_key,
@@ -87,14 +87,17 @@ impl Cluster {
     /// Initialises the cluster if it is not formed yet, and waits for a leader.
     ///
     /// # Errors
-    /// A node does not respond or has a different id, the cluster has other members, or the drill
-    /// needs the real ledger and it has already been used.
+    /// A node does not respond or has a different id, the cluster has other members, the drill
+    /// could not undo its drains, or it needs the real ledger and that has already been used.
     pub(super) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
             node.mark_running()?;
         }
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
+        }
+        if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::Drains) {
+            live::drain::check_undo(self).await?;
         }
         if self.live.is_some() {
             // The survey has checked the cluster.

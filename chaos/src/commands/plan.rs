@@ -7,19 +7,34 @@ use crate::faults;
 use crate::faults::plan::PlannedFault;
 use crate::scenario::{BackEnd, Disaster, FaultEffect, Scenario};
 
+/// The cluster that a plan is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Subject<'a> {
+    Local,
+    /// An external cluster without customers.
+    Test {
+        has_drill_ledgers: bool,
+    },
+    /// An external cluster with customers, and its name.
+    Live(&'a str),
+}
+
 #[must_use]
 pub fn plan(scenario: &Scenario, seed: u64) -> String {
+    render(scenario, seed, Subject::Local)
+}
+
+pub(super) fn render(scenario: &Scenario, seed: u64, subject: Subject<'_>) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _infallible = write_plan(&mut text, scenario, seed, None);
+    let _infallible = write_plan(&mut text, scenario, seed, subject);
     text
 }
 
 /// The plan that the user confirms. `aborts` are the alerts that stop the run.
 #[must_use]
 pub fn plan_on_live_cluster(scenario: &Scenario, seed: u64, cluster: &str, aborts: &[String]) -> String {
-    let mut text = String::new();
-    let _infallible = write_plan(&mut text, scenario, seed, Some(cluster));
+    let text = render(scenario, seed, Subject::Live(cluster));
     let guards = &scenario.guards;
     let majority = if guards.quorum_margin.is_some() { "no fault takes away the majority" } else { "THE MAJORITY MAY BE LOST" };
     let traffic = guards.real_traffic.map(|it| format!("; stops if over {} of real calls fail for {}", it.failing, it.lasts));
@@ -38,18 +53,11 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
     Ok(())
 }
 
-fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&str>) -> std::fmt::Result {
+fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subject<'_>) -> std::fmt::Result {
     let (phases, traffic) = (&scenario.phases, &scenario.traffic);
     writeln!(text, "scenario   {}, seed {seed}", scenario.name)?;
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
-    let kind = live.map_or("local processes".to_owned(), |name| format!("nodes of the live cluster {name:?}"));
-    writeln!(text, "cluster    {} {kind}, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
-    if live.is_none() && scenario.needs_network() {
-        writeln!(text, "network    {}: peer traffic only; clients bypass it", scenario.network.back_end.name())?;
-    }
-    for (name, meaning) in doctor::back_ends_of(scenario).into_iter().filter(|_| live.is_none()) {
-        writeln!(text, "back end   {name}: {meaning}")?;
-    }
+    write_cluster(text, scenario, subject)?;
     writeln!(text, "traffic    {} buyers, {} on average, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
     if let Some(share) = traffic.capacity_share {
         writeln!(
@@ -90,7 +98,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
     let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
     writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
-    write_undo(text, scenario)?;
+    write_undo(text, scenario, subject == Subject::Local)?;
     if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks) {
         writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
     }
@@ -106,6 +114,31 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, live: Option<&s
         write!(text, ", {} IDR at risk for {}", money.above_idr, money.lasts)?;
     }
     writeln!(text)
+}
+
+fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -> std::fmt::Result {
+    let kind = match subject {
+        Subject::Local => "local processes".to_owned(),
+        Subject::Test { .. } => "nodes of an external test cluster".to_owned(),
+        Subject::Live(name) => format!("nodes of the live cluster {name:?}"),
+    };
+    writeln!(text, "cluster    {} {kind}, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
+    match subject {
+        Subject::Local => {
+            if scenario.needs_network() {
+                writeln!(text, "network    {}: peer traffic only; clients bypass it", scenario.network.back_end.name())?;
+            }
+            doctor::back_ends_of(scenario)
+                .into_iter()
+                .try_for_each(|(name, meaning)| writeln!(text, "back end   {name}: {meaning}"))
+        }
+        Subject::Test { has_drill_ledgers: false } => {
+            writeln!(text, "data       the orders go to the real ledger, which must be empty, and stay there")
+        }
+        Subject::Test { .. } | Subject::Live(_) => {
+            writeln!(text, "data       the orders go to a new drill ledger, and stay there; the real ledger is not changed")
+        }
+    }
 }
 
 fn write_disaster(text: &mut String, Disaster { kind, at, lag, complication, .. }: &Disaster) -> std::fmt::Result {
@@ -134,18 +167,20 @@ fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault
     Ok(())
 }
 
-fn write_undo(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fmt::Result {
     let has = |effect: FaultEffect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
     let steps = [
         (has(FaultEffect::Pauses), "paused nodes are resumed"),
+        (has(FaultEffect::Drains), "drained nodes are undrained"),
         (scenario.faults.need_network(), "links are healed"),
         (has(FaultEffect::WrongsClocks), "clocks are reset"),
         (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
         (has(FaultEffect::StallsDisks) || has(FaultEffect::SlowsDisks), "frozen disks are thawed"),
-        (true, "at the end all nodes are stopped and their data is removed"),
+        (!is_local, "at the end the nodes keep running, and keep all their data"),
+        (is_local, "at the end all nodes are stopped; a run that passes removes their data, except with --keep-data"),
         (scenario.faults.need_disks(), "their disks are unmounted"),
-        (scenario.network.back_end != BackEnd::Proxies, "their network namespaces are removed"),
-        (scenario.needs_groups(), "their control groups are removed"),
+        (is_local && scenario.network.back_end != BackEnd::Proxies, "their network namespaces are removed"),
+        (is_local && scenario.needs_groups(), "their control groups are removed"),
     ];
     writeln!(text, "undo       every node that is down is started")?;
     steps.iter().filter(|(is_needed, _)| *is_needed).try_for_each(|(_, step)| writeln!(text, "           {step}"))
@@ -183,6 +218,23 @@ mod tests {
             ("clock-jump", "back end   controls"),
         ] {
             assert!(of(name).contains(expected) && !of("clean").contains(expected), "{name}: {expected}");
+        }
+    }
+
+    #[test]
+    fn plan_says_what_becomes_of_the_nodes_and_their_data() {
+        let (scenario, _) = Scenario::load("lossy-links").unwrap();
+        let test_cluster = |has_drill_ledgers| render(&scenario, 7, Subject::Test { has_drill_ledgers });
+        let claims =
+            ["removes their data", "namespaces are removed", "keep all their data", "a new drill ledger", "go to the real"];
+        for (text, expected) in [
+            (plan(&scenario, 7), [true, true, false, false, false]),
+            (test_cluster(false), [false, false, true, false, true]),
+            (test_cluster(true), [false, false, true, true, false]),
+            (plan_on_live_cluster(&scenario, 7, "shop", &[]), [false, false, true, true, false]),
+        ] {
+            assert_eq!(claims.map(|claim| text.contains(claim)), expected, "{text}");
+            assert_eq!(text.contains("remove") || text.contains("stopped"), text.contains("local processes"), "{text}");
         }
     }
 

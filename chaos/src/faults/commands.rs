@@ -1,4 +1,4 @@
-//! Partitions of an external cluster, made with the commands of its cluster file.
+//! Link faults of an external cluster, made with the commands of its cluster file.
 
 use anyhow::Context;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -45,6 +45,24 @@ impl Injection<'_> {
             self.wait_healed(*target).await?;
         }
         Ok(took_effect)
+    }
+
+    /// A node reports nothing about a slow or lossy link, so this takes effect when the commands
+    /// have succeeded.
+    pub(super) async fn impair_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
+        let links = self.cluster.links().context("the cluster file has no commands.impair and commands.restore")?;
+        let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
+        let directions = partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        record(FaultStage::Injected)?;
+        links.impair(&directions, &self.fault.impairment(), self.fault.lasts()).await?;
+        record(FaultStage::Effective)?;
+        sleep(self.fault.lasts()).await;
+        links.join().await?;
+        for target in targets {
+            self.wait_healed(*target).await?;
+        }
+        Ok(true)
     }
 }
 

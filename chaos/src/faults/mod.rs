@@ -182,6 +182,9 @@ impl Injection<'_> {
             FaultEffect::LimitsMemory => self.limit_memory(targets, problems).await,
             FaultEffect::LimitsDescriptors => self.limit_descriptors(targets, problems).await,
             FaultEffect::Cuts if self.cluster.links().is_some() => self.partition_by_commands(targets).await,
+            FaultEffect::Slows | FaultEffect::LosesPackets if self.cluster.links().is_some() => {
+                self.impair_by_commands(targets).await
+            }
             FaultEffect::Cuts => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
             FaultEffect::Resets => self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await,
             FaultEffect::Slows => {
@@ -200,7 +203,7 @@ impl Injection<'_> {
         let mut hit = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
-            let was_running = if self.fault.kind.is_orderly() { node.stop()? } else { node.kill().await? };
+            let was_running = if self.fault.kind.is_orderly() { node.stop_gracefully().await? } else { node.kill().await? };
             // A node that has just exited by itself does not count.
             if was_running {
                 self.record_stage(FaultStage::Injected, *target)?;
@@ -347,7 +350,8 @@ struct Termination {
 async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Termination> {
     let id = node.id();
     if let Some(exit) = node.wait_down(limits::STOP_DEADLINE).await {
-        let is_disorderly = kind.is_orderly() && !exit.is_success();
+        // The exit code of an external node is unknown.
+        let is_disorderly = kind.is_orderly() && node.is_local() && !exit.is_success();
         let problem = is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {exit}"));
         return Ok(Termination { by_fault: true, problem });
     }

@@ -1,20 +1,18 @@
 //! Operator actions and mistakes under load: drains, and starts with a wrong id or disk.
 
 use anyhow::Context;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{Injection, Target, kill, poll_until};
-use crate::cluster::{Node, NodeUnavailable};
 use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
-use crate::proto::admin::SetDrainedRequest;
 use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// Takes effect when the node follows another leader.
     pub(super) async fn drain(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        set_drained(node, true).await?;
+        node.set_drained(true).await?;
         self.record_stage(FaultStage::Injected, target)?;
         let follows = || async { node.status().await.is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower) };
         let took_effect = poll_until(limits::DRAINED_WITHIN, follows).await;
@@ -27,7 +25,7 @@ impl Injection<'_> {
             ));
         }
         sleep(self.fault.lasts()).await;
-        set_drained(node, false).await?;
+        node.set_drained(false).await?;
         self.wait_healed(target).await?;
         Ok(took_effect)
     }
@@ -54,12 +52,5 @@ impl Injection<'_> {
         node.start().await?;
         self.wait_healed(target).await?;
         Ok(true)
-    }
-}
-
-async fn set_drained(node: &Node, drained: bool) -> Result<(), NodeUnavailable> {
-    match timeout(limits::CONTROL_DEADLINE, node.admin_api().set_drained(SetDrainedRequest { drained })).await {
-        Ok(Ok(_)) => Ok(()),
-        other => Err(NodeUnavailable(format!("failed to drain or undrain node {}: {other:?}", node.id()))),
     }
 }

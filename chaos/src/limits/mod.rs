@@ -1,11 +1,13 @@
 //! Limits, timeouts and intervals of the drill tool, with the reasons for their values.
 
+mod live;
 mod portals;
 
 use std::time::Duration;
 
 use crate::util::share::Share;
 
+pub(crate) use live::*;
 pub(crate) use portals::*;
 
 #[doc(hidden)]

@@ -131,6 +131,7 @@ pub(crate) fn run_watching(
     if options.scenario.traffic.uses_rest() {
         raise_open_files_limit().context("raising the limit on open files")?;
     }
+    let lease = production::acquire_lease(&options.nodes, interrupt)?;
     let wall = wall_clock();
     let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
     let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
@@ -162,6 +163,7 @@ pub(crate) fn run_watching(
             biased;
             () = interrupt.wait() => Ok(RunEnd::Interrupted),
             reason = guard::trip(&scenario.guards, folder.root(), &cluster, (alerts, &watched.recorder)) => Ok(RunEnd::Guard(reason)),
+            reason = lease.lost() => Ok(RunEnd::Guard(reason)),
             ended = conducted => ended,
             never = tui::show(&watched) => match never {},
             // An external cluster does not use this machine's disk.

@@ -5,21 +5,36 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use stampede_chaos::checks::verdict::Verdict;
 
 use crate::support::requires::compose_command;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, exclusive, node_program, verdict};
+use crate::support::{TOOL, exclusive, node_program, until, verdict};
 
-fn scenario([first, second]: [&str; 2]) -> ScenarioBuilder {
-    ScenarioBuilder::new("compose", "kills and network cuts lose no order")
+const HARD_FAULTS: &str = "required = { isolate-leader = 1, kill-leader = 1 }
+faults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '5s' }, { kind = 'isolate-leader', at = '13s', lasts = '5s' }]";
+
+const SOFT_FAULTS: &str = "required = { drain-leader = 1, slow-leader = 1, lossy-links = 1, stop-leader = 1 }
+network.back_end = 'switch'
+faults.at = [
+    { kind = 'drain-leader', at = '100ms', lasts = '1s' },
+    { kind = 'slow-leader', at = '3s', lasts = '2s', delay = '20ms' },
+    { kind = 'lossy-links', at = '8s', lasts = '3s', packets = { loss = '5%' } },
+    { kind = 'stop-leader', at = '16s', lasts = '1s' },
+]";
+
+/// Longer than a lease lasts without a renewal, and shorter than a drill.
+const BEYOND_ONE_LEASE: Duration = Duration::from_secs(21);
+
+fn scenario(faults: &str) -> ScenarioBuilder {
+    ScenarioBuilder::new("compose", "faults of processes and links lose no order")
         .phases("1s", "22s", "3s")
         .with("clients.attempt_deadline = '3s'")
         .ordinary_traffic("15/s")
-        .required_fault(first, "100ms", "5s")
-        .required_fault(second, "13s", "5s")
+        .with(faults)
 }
 
 #[track_caller]
@@ -116,13 +131,60 @@ impl Project {
             .unwrap()
     }
 
-    fn drill(&self, [first, second]: [&str; 2]) {
-        std::fs::write(self.path("drill.toml"), scenario([first, second]).to_string()).unwrap();
+    fn doctor(&self) -> (Option<i32>, String) {
+        let output = self.tool(&["doctor"]);
+        (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    fn drill(&self, name: &str, faults: &str) {
+        std::fs::write(self.path("drill.toml"), scenario(faults).to_string()).unwrap();
         self.cli("health --wait");
-        let printed = stdout(self.tool(&["run", "drill.toml", "--confirm", "stampede", "--fail-on", "safety", "--out", first]));
-        assert_eq!(verdict::broken(&self.path(first)), Vec::<String>::new(), "{printed}");
-        let verdict: Verdict = serde_json::from_slice(&std::fs::read(self.path(first).join("verdict.json")).unwrap()).unwrap();
-        assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100 && verdict.faults.len() == 2, "{printed}");
+        let printed = std::thread::scope(|scope| {
+            let run = scope
+                .spawn(|| self.tool(&["run", "drill.toml", "--confirm", "stampede", "--fail-on", "safety", "--out", name]));
+            until("the drill starts", || self.path(name).exists() || run.is_finished());
+            std::thread::sleep(BEYOND_ONE_LEASE);
+            let mut looks = std::iter::repeat_with(|| self.doctor().1).take_while(|_| !run.is_finished());
+            let is_renewed = looks.any(|said| said.contains("holds the lease"));
+            let printed = stdout(run.join().unwrap());
+            assert!(is_renewed, "the lease was not renewed: {printed}");
+            printed
+        });
+        assert_eq!(verdict::broken(&self.path(name)), Vec::<String>::new(), "{printed}");
+        let verdict: Verdict = serde_json::from_slice(&std::fs::read(self.path(name).join("verdict.json")).unwrap()).unwrap();
+        assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100, "{printed}");
+        assert_eq!(verdict.faults.len(), faults.matches("kind =").count(), "{printed}");
+        assert_eq!(self.doctor(), (Some(0), "the platform shows no leftovers\n".to_owned()));
+    }
+
+    /// Runs the discovered `impair` command as a drill would, but without an undo journal.
+    fn leave_sidecar(&self, seconds: &str) {
+        let file: toml::Table = stdout(self.tool(&["discover"])).parse().unwrap();
+        let variable = |node: usize, name: &str| file["nodes"][node]["variables"][name].as_str().unwrap();
+        let values = [
+            ("{from.container}", variable(0, "container")),
+            ("{from.image}", variable(0, "image")),
+            ("{to.container}", variable(1, "container")),
+            ("{netem}", "delay 1ms 0ms"),
+            ("{seconds}", seconds),
+            ("{{", "{"),
+            ("}}", "}"),
+        ];
+        let fill = |word: &toml::Value| {
+            values.iter().fold(word.as_str().unwrap().to_owned(), |word, (key, value)| word.replace(key, value))
+        };
+        let line: Vec<String> = file["commands"]["impair"].as_array().unwrap().iter().map(fill).collect();
+        assert!(Command::new(&line[0]).args(&line[1..]).status().unwrap().success(), "{line:?}");
+    }
+
+    fn assert_sidecars_are_healed_or_expire(&self) {
+        self.leave_sidecar("60");
+        let (code, said) = self.doctor();
+        assert!(code == Some(5) && said.contains("LEFT     the sidecar stampede-drill-from-"), "{said}");
+        assert!(stdout(self.tool(&["heal", "."])).contains("healed   the sidecar"));
+        self.leave_sidecar("1");
+        until("the sidecar exits by itself", || self.doctor().0 == Some(0));
+        self.cli("health --wait");
     }
 }
 
@@ -136,11 +198,12 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
 
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let pause = || std::thread::sleep(std::time::Duration::from_millis(300));
+        let pause = || std::thread::sleep(Duration::from_millis(300));
         let purchases = std::iter::repeat_with(pause).take_while(|()| !is_done.load(Ordering::Relaxed)).map(|()| project.buy());
         let customer = scope.spawn(|| purchases.collect::<Vec<_>>());
-        let faults = [["kill-leader", "isolate-leader"], ["isolate-leader", "kill-leader"]];
-        let drilled = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| faults.map(|faults| project.drill(faults))));
+        let faults = [("hard", HARD_FAULTS), ("soft", SOFT_FAULTS)];
+        let drilled =
+            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| faults.map(|(name, faults)| project.drill(name, faults))));
         is_done.store(true, Ordering::Relaxed);
         drilled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         bought.extend(customer.join().unwrap());
@@ -156,5 +219,7 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
     assert_eq!(listed.matches("\"order_id\"").count(), bought.len(), "no order of a drill is among the real ones");
     assert_eq!(project.cli("refund list").to_string().matches("payment_id").count(), 0);
     assert_eq!(project.cli("check invariants")["violations"], json!([]));
-    stdout(project.tool(&["heal", "."]));
+    let sidecars = std::fs::read_to_string(project.path("soft/commands.log")).unwrap();
+    assert!(sidecars.contains(" was late") && sidecars.contains(" was lost"), "{sidecars}");
+    project.assert_sidecars_are_healed_or_expire();
 }

@@ -223,6 +223,9 @@ drill:
   abortOnAlerts: []
   # Further arguments of `stampede-chaos run`, such as [--fail-on, safety].
   args: []
+  # Allows slow and lossy links. The drill may then add any container to the nodes' pods, and thus
+  # read their keys. The namespace must allow the `privileged` Pod Security level.
+  linkSidecars: false
   # An existing PersistentVolumeClaim for the reports. Without it they are lost with the pod.
   claim: ""
   deadlineSeconds: 3600

@@ -9,6 +9,8 @@ use parking_lot::Mutex;
 pub(crate) struct DrainState {
     /// Stays set until the operator undoes the drain or the process exits.
     pub(crate) is_drained: AtomicBool,
+    /// Set by a drill. It is apart from the operator's drain, which a drill thus cannot undo.
+    pub(crate) is_drained_by_drill: AtomicBool,
     pub(crate) is_stopping: AtomicBool,
     /// The state that each peer reported in its last response.
     peers: Mutex<BTreeMap<u64, bool>>,
@@ -16,7 +18,7 @@ pub(crate) struct DrainState {
 
 impl DrainState {
     pub(crate) fn is_local_draining(&self) -> bool {
-        self.is_drained.load(Ordering::Relaxed) || self.is_stopping.load(Ordering::Relaxed)
+        [&self.is_drained, &self.is_drained_by_drill, &self.is_stopping].iter().any(|flag| flag.load(Ordering::Relaxed))
     }
 
     pub(crate) fn record_peer(&self, peer: u64, is_draining: bool) {

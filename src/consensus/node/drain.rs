@@ -6,6 +6,8 @@
 //! win an election, or be chosen by a leader with a disk or ledger problem; it then transfers
 //! leadership again.
 //!
+//! A drill may drain the leader of a cluster that is otherwise in service. That drain expires.
+//!
 //! The transfer at shutdown, which accepts any successor and has a deadline, is in
 //! `operations::node::stop`.
 
@@ -15,6 +17,7 @@ use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 
 use super::Node;
+use crate::consensus::Role;
 use crate::consensus::health::draining::DrainState;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
@@ -32,9 +35,48 @@ where
     /// Drains this node, or undoes that. A drained leader soon transfers leadership, provided that
     /// some voter would keep it.
     pub fn set_drained(&self, drained: bool) {
-        if self.inner.draining.is_drained.swap(drained, Ordering::Relaxed) != drained {
+        let DrainState { is_drained, is_drained_by_drill, .. } = &*self.inner.draining;
+        let has_changed = is_drained.swap(drained, Ordering::Relaxed) != drained;
+        // The operator's decision replaces a drill's.
+        if is_drained_by_drill.swap(false, Ordering::Relaxed) || has_changed {
             tracing::info!(event = "drain_set", drained, "an operator changed this node's drain state");
         }
+    }
+
+    /// Drains this node for at most [`limits::DRILL_DRAIN_MAX`], or undoes such a drain. Repeating
+    /// the call does not extend it.
+    ///
+    /// # Errors
+    /// The reason why a drill may not drain this node now. Undoing never fails.
+    pub(crate) fn set_drained_by_drill(&self, drained: bool) -> Result<(), String> {
+        let flag = &self.inner.draining.is_drained_by_drill;
+        if drained && !flag.load(Ordering::Relaxed) {
+            self.check_drill_may_drain()?;
+        }
+        if flag.swap(drained, Ordering::Relaxed) != drained {
+            tracing::info!(event = "drain_set", drained, "a drill changed its drain of this node");
+        }
+        Ok(())
+    }
+
+    /// Only the leader knows whether another node is draining, and only if that node responds.
+    fn check_drill_may_drain(&self) -> Result<(), String> {
+        let (status, draining) = (self.status(), &self.inner.draining);
+        if status.role != Role::Leader {
+            return Err(format!("node {} is not the leader", status.node_id));
+        }
+        for member in status.members.iter().filter(|member| member.voter) {
+            let id = member.node_id;
+            let is_draining = if id == status.node_id { draining.is_local_draining() } else { draining.is_peer_draining(id) };
+            if is_draining {
+                return Err(format!("node {id} is draining"));
+            }
+            if member.heard != Some(true) {
+                return Err(format!("node {id} does not respond"));
+            }
+        }
+        let successor = self.pick_transfer_target(&status, |member| self.would_keep_leadership(member));
+        successor.map(drop).ok_or_else(|| "no other voter can take over".to_owned())
     }
 
     /// Marks this node as stopping, irreversibly. It still serves requests by passing them to the
@@ -43,11 +85,19 @@ where
         self.inner.draining.is_stopping.store(true, Ordering::Relaxed);
     }
 
-    /// Transfers leadership whenever this node is a drained leader. Runs until shutdown begins.
+    /// Transfers leadership whenever this node is a drained leader, and lets a drill's drain
+    /// expire. Runs until shutdown begins.
     pub(crate) async fn transfer_leadership_while_drained(self) {
-        let DrainState { is_drained, is_stopping, .. } = &*self.inner.draining;
+        let DrainState { is_drained, is_drained_by_drill, is_stopping, .. } = &*self.inner.draining;
+        let mut drill_drain_end = None;
         while !is_stopping.load(Ordering::Relaxed) {
-            if is_drained.load(Ordering::Relaxed)
+            let now = TypeConfig::<RT>::now();
+            let end = drill_drain_end.unwrap_or(now + limits::DRILL_DRAIN_MAX);
+            if now >= end && is_drained_by_drill.swap(false, Ordering::Relaxed) {
+                tracing::info!(event = "drain_set", drained = false, "a drill's drain of this node expired");
+            }
+            drill_drain_end = is_drained_by_drill.load(Ordering::Relaxed).then_some(end);
+            if (is_drained.load(Ordering::Relaxed) || drill_drain_end.is_some())
                 && let Some(to) = self.pick_transfer_target(&self.status(), |member| self.would_keep_leadership(member))
             {
                 match self.transfer_leader(Some(to), self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT)).await {

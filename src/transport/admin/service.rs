@@ -13,7 +13,7 @@ use crate::proto::admin;
 use crate::proto::admin::admin_service_server::AdminService;
 use crate::storage::RocksView;
 use crate::storage::codec::corrupt;
-use crate::transport::errors::Failure;
+use crate::transport::errors::{Failure, Reason};
 use crate::transport::metrics::Call;
 use crate::transport::security::{Export, Rights};
 use crate::transport::wire::{self, deadline, validate};
@@ -78,7 +78,14 @@ impl AdminService for Admin {
         self.calls
             .set_drained
             .count(async {
-                self.node().set_drained(request.get_ref().drained);
+                let drained = request.get_ref().drained;
+                match self.handler.drill() {
+                    None => self.node().set_drained(drained),
+                    Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
+                        let rule = "a drill may drain only the leader, and only while all voters are in service";
+                        Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
+                    })?,
+                }
                 Ok(Response::new(admin::SetDrainedResponse {}))
             })
             .await

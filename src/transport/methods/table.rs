@@ -132,7 +132,7 @@ methods! {
         pub init: admin("Init", OPERATOR).served_while_behind();
         pub get_status: admin("GetStatus", Roles(&[Clerk, Auditor, Operator, Drill])).served_while_behind();
         pub transfer_leader: admin("TransferLeader", OPERATOR);
-        pub set_drained: admin("SetDrained", OPERATOR);
+        pub set_drained: admin("SetDrained", Roles(&[Operator, Drill]));
         pub trigger_snapshot: admin("TriggerSnapshot", OPERATOR);
         pub open_series: admin("OpenSeries", Roles(&[Operator, Drill]));
         pub list_series: admin("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator, Drill]));

@@ -81,6 +81,7 @@ fn assert_drill_has_only_its_rights(server: &ApiServer) {
         ("create pods -n shop", "no"),
         ("patch pod/ledger-0 -n shop", "no"),
         ("create pods --subresource exec -n shop", "no"),
+        ("update pod/ledger-0 --subresource ephemeralcontainers -n shop", "no"),
         ("get secrets -n shop", "no"),
         ("patch statefulsets -n shop", "no"),
         ("delete persistentvolumeclaims -n shop", "no"),

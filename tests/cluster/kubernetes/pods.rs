@@ -162,7 +162,7 @@ fn create_secrets_and_values(release: &Release) {
         "drill": {
             "enabled": true, "suspend": true, "image": release.node.image("drill"), "resources": small,
             "pushgateway": format!("http://{PUSHGATEWAY}"), "alerts": {"enabled": false},
-            "scenarioConfigMap": "scenarios", "scenario": "drill.toml", "args": ["--fail-on", "safety"],
+            "scenarioConfigMap": "scenarios", "scenario": "drill.toml", "linkSidecars": true, "args": ["--fail-on", "safety"],
         },
     });
     fs::write(release.node.path("values.json"), values.to_string()).unwrap();

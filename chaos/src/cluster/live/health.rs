@@ -7,7 +7,7 @@ use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{DRILL_IDS, first_status, in_drill, obstacle};
+use super::{DRILL_IDS, first_status, in_drill, lease, obstacle};
 use crate::client::{NodeAddress, rest_problem};
 use crate::cluster::{ClusterFile, admin_client};
 use crate::host::network::Connector;
@@ -27,8 +27,10 @@ impl Health {
     /// Asks every node, with reads only. A live cluster gets a little time to end an election.
     ///
     /// # Errors
-    /// No node gives its status.
+    /// Another drill is running, or no node gives its status.
     pub async fn of(file: &ClusterFile) -> anyhow::Result<Self> {
+        // First, because that drill's faults would be reported as ill health.
+        lease::ensure_free(file).await?;
         let end = Instant::now() + limits::HEALTH_WAIT;
         loop {
             let health = Self::ask(file).await?;
@@ -104,6 +106,10 @@ impl Health {
         self.has_serial_key && (is_empty || obstacle(&self.statuses, DRILL_IDS.start).is_some())
     }
 
+    pub(crate) fn has_drill_ledgers(&self) -> bool {
+        obstacle(&self.statuses, DRILL_IDS.start).is_none()
+    }
+
     #[must_use]
     pub fn cluster_name(&self) -> &str {
         self.statuses.iter().map(|status| status.cluster_name.as_str()).max().unwrap_or_default()
@@ -150,6 +156,9 @@ pub(in crate::cluster) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u
 /// A node listens there only if it has a gateway's secret. A proxy such as Docker's accepts the
 /// connection anyway, so this waits for an HTTP response, of any status.
 async fn webhook_problem(node: &NodeAddress) -> Option<String> {
+    if node.webhook.is_empty() {
+        return Some(format!("node {} has no webhook address", node.node));
+    }
     let client = legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.door.for_webhooks()));
     let ask =
         async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, client.get(format!("http://{}/", node.webhook).parse()?)).await??) };

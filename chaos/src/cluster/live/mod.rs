@@ -3,10 +3,12 @@
 //! Each run gets an empty ledger of its own, by sending a new drill id with every call
 //! (`drill_ledger.proto`). A node that predates drill ledgers ignores the id and would write to the
 //! real ledger, so [`survey`] first checks that every node echoes it. `earlier_runs` retries the
-//! requests of earlier drills.
+//! requests of earlier drills, and `lease` keeps two drills from running at once.
 
+pub(super) mod drain;
 pub(crate) mod earlier_runs;
 pub(super) mod health;
+pub(crate) mod lease;
 
 use std::ops::Range;
 

@@ -2,7 +2,8 @@
 //!
 //! A link is cut with a blackhole route in the sender's network namespace. The nodes' image has no
 //! tools, so a short-lived container of that image runs this machine's `ip`, mounted read-only.
-//! That needs no registry, and no rights beyond Docker's.
+//! That needs no registry, and no rights beyond Docker's. The [`sidecar`] of an impaired link runs
+//! this tool in the same way.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +12,8 @@ use anyhow::Context;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{File, NodeEntry, literal, output_of, pick};
+use super::{File, Leftover, NodeEntry, literal, output_of, pick, sidecar};
+use crate::host::network::switch::sidecar::READY;
 
 const PROJECT: &str = "com.docker.compose.project";
 const SERVICE: &str = "com.docker.compose.service";
@@ -30,9 +32,23 @@ const CUT: &str = r#"addresses=$(docker inspect -f '{{range .NetworkSettings.Net
 for address in $addresses; do "$@" route replace blackhole "$address" metric "$metric"; done"#;
 const HEAL: &str = r#""$@" route flush type blackhole metric "$metric""#;
 const RESUME: &str = r#"paused=$(docker inspect -f '{{.State.Paused}}' "$1"); [ "$paused" = false ] || docker unpause "$1""#;
+/// Starts the name of each sidecar's container, which continues with its sender and receiver.
+const SIDECAR: &str = "stampede-drill-from-";
+/// These two get the sidecar's name. `IMPAIR` then gets the receiver, the line that says that the
+/// sidecar is ready, and the command that runs it. That command stays in the background, so that
+/// the sidecar's messages reach the run's log.
+const IMPAIR: &str = r#"name=$1 to=$2 ready=$3; shift 3
+addresses=$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' "$to")
+{ docker run --name="$name" "$@" "$to" "${addresses%% *}" & } | grep -qx "$ready""#;
+const RESTORE: &str =
+    r#"found=$(docker ps --all --quiet --filter "name=^/?$1$"); [ -z "$found" ] || docker rm --force --volumes "$found""#;
 
 /// Also returns a copy of the project's drill certificate, if it has one and `copies_credentials`.
-pub(super) fn discover(project: Option<&str>, copies_credentials: bool) -> anyhow::Result<(File, Option<TempDir>)> {
+pub(super) fn discover(
+    project: Option<&str>,
+    copies_credentials: bool,
+    tool: &Path,
+) -> anyhow::Result<(File, Option<TempDir>)> {
     let ids = output_of(&["docker", "ps", "--all", "--quiet", "--filter", &format!("label={PROJECT}")], "")?;
     let inspect: Vec<&str> = ["docker", "inspect"].into_iter().chain(ids.split_whitespace()).collect();
     let all: Vec<Value> = if ids.trim().is_empty() { Vec::new() } else { serde_json::from_str(&output_of(&inspect, "")?)? };
@@ -43,6 +59,8 @@ pub(super) fn discover(project: Option<&str>, copies_credentials: bool) -> anyho
     let nodes = pick(projects, project, "project", "in a Compose project")?;
     let mut file = File { nodes: nodes.iter().map(|node| entry(node)).collect::<anyhow::Result<_>>()?, ..File::default() };
     add_commands(&mut file);
+    add_sidecar_commands(&mut file, tool);
+    file.leftovers = sidecars(&nodes)?;
     let is_issuer =
         |other: &&Value| label(other, PROJECT) == label(nodes[0], PROJECT) && label(other, SERVICE) == CERTIFICATE.0;
     let issuer = all.iter().find(is_issuer).filter(|_| copies_credentials);
@@ -99,18 +117,46 @@ fn add_commands(file: &mut File) {
     for verb in ["kill", "start", "pause"] {
         file.add_command(verb, ["docker", verb, "{container}"]);
     }
+    // Docker completes a restart even if this tool is killed.
+    file.add_command("stop", ["docker", "restart", "{container}"]);
     file.add_command("resume", ["sh", "-ec", &literal(RESUME), "resume", "{container}"]);
     let Some(ip) = IP_PROGRAMS.into_iter().find(|program| Path::new(program).exists()) else { return };
-    let run = "docker run --rm --read-only --user=0 --cap-drop=ALL --cap-add=NET_ADMIN --network=container:{from.container}";
-    let mounts = SYSTEM_FOLDERS.into_iter().filter(|folder| Path::new(folder).exists());
-    let mut ip_in_sender: Vec<String> = run.split(' ').map(str::to_owned).collect();
-    ip_in_sender.extend(mounts.map(|folder| format!("--volume={folder}:{folder}:ro")));
+    let mut ip_in_sender = [vec!["docker".to_owned(), "run".to_owned()], flags_in_sender()].concat();
     ip_in_sender.extend([format!("--entrypoint={ip}"), "{from.image}".to_owned()]);
     for (name, script) in [("cut", CUT), ("heal", HEAL)] {
         let script = literal(&format!("{PRELUDE}{script}"));
         let words = ["sh", "-ec", &script, name, "{from.container}", "{to.container}", "77{to}"];
         file.add_command(name, words.into_iter().chain(ip_in_sender.iter().map(String::as_str)));
     }
+}
+
+/// Flags of `docker run` for a program of this machine, in the sender's network namespace.
+fn flags_in_sender() -> Vec<String> {
+    let flags = "--rm --read-only --user=0 --cap-drop=ALL --cap-add=NET_ADMIN --network=container:{from.container}";
+    let mounts = SYSTEM_FOLDERS.into_iter().filter(|folder| Path::new(folder).exists());
+    flags.split(' ').map(str::to_owned).chain(mounts.map(|folder| format!("--volume={folder}:{folder}:ro"))).collect()
+}
+
+fn add_sidecar_commands(file: &mut File, tool: &Path) {
+    let name = format!("{SIDECAR}{{from.container}}-to-{{to.container}}");
+    let mount = format!("--volume={}:/stampede-chaos:ro", literal(&tool.display().to_string()));
+    let script = ["sh", "-ec", &literal(IMPAIR), "impair", &name, "{to.container}", READY].map(str::to_owned);
+    let flags = [&mount, "--cap-add=NET_RAW", "--device=/dev/net/tun", "--no-healthcheck", "--entrypoint=/stampede-chaos"];
+    let arguments = ["{from.image}", sidecar::COMMAND, "run", "--netem={netem}", "--seconds={seconds}"];
+    let rest = flags.into_iter().chain(arguments).map(str::to_owned);
+    file.add_command("impair", script.into_iter().chain(flags_in_sender()).chain(rest));
+    file.add_command("restore", ["sh", "-ec", &literal(RESTORE), "restore", &name]);
+}
+
+/// The sidecars of these nodes that are still there.
+fn sidecars(nodes: &[&Value]) -> anyhow::Result<Vec<Leftover>> {
+    let listed = output_of(&["docker", "ps", "--all", "--format={{.Names}}", &format!("--filter=name={SIDECAR}")], "")?;
+    let is_ours = |found: &&str| nodes.iter().any(|node| found.starts_with(&format!("{SIDECAR}{}-to-", name(node))));
+    let leftover = |found: &str| Leftover {
+        what: format!("the sidecar {found}"),
+        undo: ["sh", "-ec", RESTORE, "restore", found].map(str::to_owned).into(),
+    };
+    Ok(listed.lines().filter(is_ours).map(leftover).collect())
 }
 
 fn copy_certificate(issuer: &Value) -> anyhow::Result<TempDir> {

@@ -1,7 +1,7 @@
 //! Discovery of a release of the Helm chart, from its StatefulSet.
 //!
-//! A kill deletes the pod, which the StatefulSet then replaces. [`super::network_policy`] cuts
-//! links. Kubernetes cannot pause a pod.
+//! A kill or a stop deletes the pod, which the StatefulSet then replaces. [`network_policy`] cuts
+//! links, and a [`sidecar`] impairs them. Kubernetes cannot pause a pod.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,9 +10,11 @@ use anyhow::Context;
 use serde_json::Value;
 
 use super::network_policy::{self, PREFIX};
-use super::{File, Leftover, NodeEntry, literal, output_of, pick};
+use super::{File, Leftover, NodeEntry, literal, output_of, pick, sidecar};
 
 const SELECTOR: &str = "--selector=app.kubernetes.io/name=stampede,app.kubernetes.io/component=node";
+/// The environment variable with an image that has this tool, for sidecars.
+const IMAGE_VARIABLE: &str = "STAMPEDE_DRILL_IMAGE";
 
 pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Path) -> anyhow::Result<File> {
     // Pinned, so that no fault or clean-up follows a change of context. A pod has no context.
@@ -32,13 +34,21 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
         words.iter().map(|word| (*word).to_owned()).chain(scope.iter().map(|flag| literal(flag))).collect()
     };
     file.add_command("kill", command(&["kubectl", "delete", "pod", "{pod}", "--grace-period=1", "--wait=false"]));
+    file.add_command("stop", command(&["kubectl", "delete", "pod", "{pod}", "--wait=false"]));
     file.add_command("start", command(&["kubectl", "get", "statefulset", name]));
+    let tool = tool.display().to_string();
+    if let Ok(image) = std::env::var(IMAGE_VARIABLE) {
+        let (tool, image) = (literal(&tool), literal(&format!("--image={image}")));
+        let add = [&tool, sidecar::COMMAND, "add", "--netem={netem}", "--seconds={seconds}", &image];
+        file.add_command("impair", command(&[&add[..], &["{from.pod}", "{to.pod}", "--"]].concat()));
+        file.add_command("restore", command(&[&tool, sidecar::COMMAND, "remove", "{from.pod}", "{to.pod}", "--"]));
+    }
     // Policies only ever allow traffic. Beside another one, ours might cut nothing, and would open
     // ports that the other keeps closed.
     let policies = list(&scope, &["networkpolicies"])?;
     let policies: Vec<&str> = policies.iter().map(|policy| text(&policy["metadata"]["name"])).collect();
     if policies.iter().all(|policy| policy.starts_with(PREFIX)) {
-        let tool = literal(&tool.display().to_string());
+        let tool = literal(&tool);
         for action in ["cut", "heal"] {
             file.add_command(action, command(&[&tool, network_policy::COMMAND, action, "{from.pod}", "{to.pod}", "--"]));
         }
@@ -53,6 +63,10 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
             .collect(),
     };
     file.leftovers = ours.filter(|policy| policies.contains(&policy.as_str())).map(leftover).collect();
+    let is_ours = |pod: &&Value| file.nodes.iter().any(|node| node.variables["pod"] == text(&pod["metadata"]["name"]));
+    let pods = list(&scope, &["pods", SELECTOR])?;
+    let sidecars: Vec<_> = pods.iter().filter(is_ours).flat_map(|pod| sidecar::leftovers(pod, &tool, &scope)).collect();
+    file.leftovers.extend(sidecars);
     Ok(file)
 }
 

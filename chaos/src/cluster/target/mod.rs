@@ -4,6 +4,7 @@
 mod compose;
 mod kubernetes;
 pub mod network_policy;
+pub(crate) mod sidecar;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -16,6 +17,7 @@ use tempfile::TempDir;
 
 use super::ClusterFile;
 use super::live::health::reported_ids;
+use super::live::lease;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Platform {
@@ -85,13 +87,23 @@ impl Target {
     /// `is_for_run` lets it take the platform's own credentials if none are named, and call the nodes.
     ///
     /// # Errors
-    /// The platform's program is missing or fails, or it has no such cluster, or several.
+    /// The platform's program is missing or fails, or it has no such cluster, or several. For a
+    /// run, also if another drill's fault is active.
     pub fn discover(&self, tool: &Path, is_for_run: bool) -> anyhow::Result<Option<Discovered>> {
+        self.find(tool, is_for_run, is_for_run)
+    }
+
+    /// As [`Self::discover`]. It takes the platform's credentials if it can, and calls no node.
+    pub(crate) fn discover_for_clean_up(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
+        self.find(tool, true, false).or_else(|_| self.find(tool, false, false))
+    }
+
+    fn find(&self, tool: &Path, takes_credentials: bool, calls_nodes: bool) -> anyhow::Result<Option<Discovered>> {
         let (mut file, copied) = match self.platform {
             None => return Ok(None),
             Some(Platform::Compose) => {
                 ensure!(self.namespace.is_none() && self.release.is_none(), "--target compose takes --project instead");
-                compose::discover(self.project.as_deref(), is_for_run && self.credentials.is_none())?
+                compose::discover(self.project.as_deref(), takes_credentials && self.credentials.is_none(), tool)?
             }
             Some(Platform::Kubernetes) => {
                 ensure!(self.project.is_none(), "--target kubernetes takes --namespace and --release instead of --project");
@@ -103,7 +115,11 @@ impl Target {
         if file.tls_dir.is_none() {
             file.nodes.iter_mut().for_each(|node| node.tls_name = None);
         }
-        if is_for_run && self.platform == Some(Platform::Kubernetes) {
+        if calls_nodes && !file.leftovers.is_empty() {
+            // The faults of a running drill are no leftovers.
+            block_on(lease::ensure_free(&file.parsed()?))??;
+        }
+        if calls_nodes && self.platform == Some(Platform::Kubernetes) {
             take_reported_ids(&mut file)?;
         }
         file.nodes.sort_by_key(|node| node.id);
@@ -132,6 +148,10 @@ struct NodeEntry {
 }
 
 impl File {
+    fn parsed(&self) -> anyhow::Result<ClusterFile> {
+        ClusterFile::parse(toml::to_string(self)?, Path::new("."))
+    }
+
     fn add_command(&mut self, name: &'static str, words: impl IntoIterator<Item = impl Into<String>>) {
         self.commands.insert(name, words.into_iter().map(Into::into).collect());
     }
@@ -140,14 +160,17 @@ impl File {
 /// A node that replaced another has its pod's name, but a new id. The commands name only pods, so
 /// they stay the same.
 fn take_reported_ids(file: &mut File) -> anyhow::Result<()> {
-    let assumed = ClusterFile::parse(toml::to_string(file)?, Path::new("."))?;
-    let reported = tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(reported_ids(&assumed));
+    let reported = block_on(reported_ids(&file.parsed()?))?;
     // A node that does not respond keeps a free id, under which the health check reports it.
     let mut free = (1..).filter(|id| !reported.contains(&Some(*id)));
     for (node, id) in file.nodes.iter_mut().zip(&reported) {
         node.id = id.or_else(|| free.next()).context("no id is free")?;
     }
     Ok(())
+}
+
+pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> std::io::Result<T> {
+    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
 }
 
 /// Escapes text for a command, in which braces mark placeholders.

@@ -22,7 +22,8 @@ mod namespace;
 mod nftables;
 pub mod probe;
 mod proxies;
-mod switch;
+mod routes;
+pub(crate) mod switch;
 mod tls;
 mod tun;
 

@@ -11,6 +11,8 @@ use nix::libc::{self, ifreq};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
+pub(super) const DEVICE: &str = "/dev/net/tun";
+
 mod call {
     // Request numbers from `include/uapi/linux/if_tun.h`. The first is declared with an `int`, but
     // takes an `ifreq`.
@@ -24,7 +26,15 @@ mod call {
 /// # Errors
 /// The process is not root, `/dev/net/tun` is missing, or the name is in use or too long.
 pub(super) fn open(name: &str) -> io::Result<File> {
-    let device = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open("/dev/net/tun")?;
+    let device = open_temporary(name)?;
+    // SAFETY: the descriptor is open, and the argument is a number.
+    unsafe { call::set_persistent(device.as_raw_fd(), 1) }?;
+    Ok(device)
+}
+
+/// As [`open`], but the kernel removes the interface and its routes when the file is closed.
+pub(super) fn open_temporary(name: &str) -> io::Result<File> {
+    let device = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(DEVICE)?;
     // SAFETY: `ifreq` is plain data, for which all zeros is valid.
     let mut request: ifreq = unsafe { std::mem::zeroed() };
     if name.len() >= request.ifr_name.len() {
@@ -37,8 +47,6 @@ pub(super) fn open(name: &str) -> io::Result<File> {
     request.ifr_ifru.ifru_flags = i16::try_from(libc::IFF_TUN | libc::IFF_NO_PI).expect("the flags fit in 16 bits");
     // SAFETY: the descriptor is open, and the kernel reads and writes this one structure.
     unsafe { call::set_interface(device.as_raw_fd(), (&raw mut request).cast::<i32>()) }?;
-    // SAFETY: the descriptor is open, and the argument is a number.
-    unsafe { call::set_persistent(device.as_raw_fd(), 1) }?;
     Ok(device)
 }
 

@@ -3,18 +3,22 @@
 //! The journal names the commands, but that alone never authorises one: the journal may come from
 //! another person's run, and `heal` may run as root. A command runs only if a cluster file named by
 //! the caller produces exactly the same command line. The tool and its watchdog use the run's
-//! cluster file, and `heal` uses the one given with `--cluster`.
+//! cluster file, and `heal` uses the one given with `--cluster`. The line of a drain stands for a
+//! call of the node, with that file's credentials.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::os::unix::process::CommandExt;
+use std::panic::AssertUnwindSafe;
+use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::Undo;
+use super::{Undo, journal};
 use crate::limits;
 
 /// Interval between checks of whether the command has exited.
@@ -29,14 +33,47 @@ pub struct UndoCommand {
 
 /// Command lines that the caller of `heal` has authorised through a cluster file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ConfirmedCommands(BTreeSet<Vec<String>>);
+pub struct ConfirmedCommands(BTreeMap<Vec<String>, Option<Call>>);
+
+type CallFn = dyn Fn() -> anyhow::Result<()> + Send + Sync;
+
+/// A function that runs in place of a command line, which identifies it.
+#[derive(Clone)]
+struct Call(Arc<AssertUnwindSafe<Box<CallFn>>>);
+
+impl PartialEq for Call {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Call {}
+
+impl std::fmt::Debug for Call {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Call")
+    }
+}
 
 impl ConfirmedCommands {
+    /// Authorises `line`, which stands for `call` and not for a program.
+    pub(crate) fn add_call(&mut self, line: Vec<String>, call: Box<CallFn>) {
+        self.0.insert(line, Some(Call(Arc::new(AssertUnwindSafe(call)))));
+    }
+
+    /// As [`Undo::execute`], with the calls that stand for command lines.
+    pub(super) fn execute(&self, undo: &Undo, folder: &Path) -> anyhow::Result<bool> {
+        let Undo::Recall(recall) = undo else { return undo.execute(folder) };
+        let Some(Some(Call(call))) = self.0.get(&recall.command) else { return undo.execute(folder) };
+        call.0()?;
+        journal::record_done(folder, undo).map(|()| true)
+    }
+
     /// Returns why `undo` is not authorised, or `None` if it is.
     pub(super) fn refusal(&self, undo: &Undo) -> Option<String> {
         let Undo::Recall(UndoCommand { what, command }) = undo else { return None };
         let line = command.join(" ");
-        (!self.0.contains(command)).then(|| {
+        (!self.0.contains_key(command)).then(|| {
             format!("{what}: `{line}` is run only if `heal --cluster FILE` names the unchanged cluster file that it came from")
         })
     }
@@ -44,7 +81,7 @@ impl ConfirmedCommands {
 
 impl FromIterator<Vec<String>> for ConfirmedCommands {
     fn from_iter<I: IntoIterator<Item = Vec<String>>>(lines: I) -> Self {
-        Self(lines.into_iter().collect())
+        Self(lines.into_iter().map(|line| (line, None)).collect())
     }
 }
 

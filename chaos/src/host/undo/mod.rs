@@ -175,7 +175,7 @@ fn heal_once(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Hea
     undos.extend(scan::processes_of(folder)?.into_iter().filter_map(|pid| ProcessIdentity::of(pid).ok()).map(Undo::Kill));
     // Unconfirmed commands are reported at the end.
     for undo in undos.into_iter().filter(|undo| confirmed.refusal(undo).is_none()) {
-        match undo.execute(folder) {
+        match confirmed.execute(&undo, folder) {
             Ok(true) => healed.undone.push(undo.to_string()),
             Ok(false) => {}
             Err(error) => healed.left.push(format!("{undo}: {error:#}")),

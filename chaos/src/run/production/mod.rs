@@ -6,8 +6,10 @@ pub(super) mod real_traffic;
 
 use std::io::{IsTerminal, stdin};
 
+use super::interrupt::Interrupt;
 use crate::checks::verdict::Exit;
-use crate::cluster::Health;
+use crate::cluster::live::lease::{Lease, LeaseHeld};
+use crate::cluster::{Health, Nodes};
 use crate::say;
 use crate::scenario::{RealTraffic, Scenario};
 
@@ -39,7 +41,12 @@ impl NotStarted {
 
     #[must_use]
     pub fn usage(error: anyhow::Error) -> Self {
-        Self { exit: Exit::Usage, ..error.into() }
+        Self::of(&error, Exit::Usage)
+    }
+
+    /// Another drill's lease counts as a guard, at whichever step it is found.
+    fn of(error: &anyhow::Error, exit: Exit) -> Self {
+        Self { exit: if error.is::<LeaseHeld>() { Exit::Guarded } else { exit }, reason: format!("{error:#}") }
     }
 
     /// The machine or the cluster lacks something that the scenario needs.
@@ -51,8 +58,15 @@ impl NotStarted {
 
 impl<E: Into<anyhow::Error>> From<E> for NotStarted {
     fn from(error: E) -> Self {
-        Self { exit: Exit::ToolFailed, reason: format!("{:#}", error.into()) }
+        Self::of(&error.into(), Exit::ToolFailed)
     }
+}
+
+/// After a signal the lease is empty, and the run stops before it contacts a node.
+pub(super) fn acquire_lease(nodes: &Nodes, interrupt: &Interrupt) -> anyhow::Result<Lease> {
+    let Nodes::Found { file, .. } = nodes else { return Ok(Lease::default()) };
+    let file = file.clone();
+    interrupt.unless(move || Lease::acquire(&file))?.unwrap_or_else(|| Ok(Lease::default()))
 }
 
 impl Consent {

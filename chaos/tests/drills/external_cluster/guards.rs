@@ -1,9 +1,10 @@
 //! The guards of a drill on a cluster with customers.
 
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 
 use super::live::{LiveCluster, scenario};
 use super::*;
+use crate::support::until_some;
 
 const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' }]\n\
                         [guards]\nreal_traffic = { lasts = '3s' }\n";
@@ -33,6 +34,8 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
     let unconfirmed = run(&[]).output().unwrap();
     assert_ends(&unconfirmed, 64, "pass --confirm found");
     assert_ends(&unconfirmed, 64, "3 nodes of the live cluster \"found\"");
+    assert_ends(&unconfirmed, 64, "the nodes keep running, and keep all their data");
+    assert!(!text(&unconfirmed).contains("remove"), "{}", text(&unconfirmed));
     assert_ends(&run(&["--confirm", "staging"]).output().unwrap(), 64, "is named \"found\", not \"staging\"");
     assert_ends(&at_a_terminal(run(&[]), "y"), 64, "not \"y\"");
     live.cli("drain 2");
@@ -41,6 +44,45 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
 
     let output = at_a_terminal(run(&["--allow-unhealthy"]), " found ");
     assert_eq!(verdict::broken(&live.0.root.join("run")), Vec::<String>::new(), "{}", text(&output));
+
+    let drain = without_faults("1s").required_fault("drain-leader", "100ms", "100ms").to_string();
+    let output = live.0.run_scenario(&drain, "drain").args(["--confirm", "found", "--allow-unhealthy"]).output().unwrap();
+    assert!(!output.status.success() && text(&output).contains("node 2 is draining"), "{}", text(&output));
+    assert!(live.has_drained_node(), "the clean-up keeps the operator's drain");
+    live.cli("undrain 2");
+    assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(&live);
+}
+
+fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(live: &LiveCluster) {
+    let long_drain = without_faults("100s").required_fault("drain-leader", "100ms", "90s").to_string();
+    let (names, root) = (["one", "other"], &live.0.root);
+    let commands = names.map(|name| live.0.run_scenario(&long_drain, name));
+    let mut tools = commands.map(|mut command| Killed::spawn(command.args(["--confirm", "found"]).stdout(Stdio::piped())));
+    let refused = until_some("one is refused", || tools.iter_mut().position(|tool| tool.try_wait().unwrap().is_some()));
+    let (run, holder) = (root.join(names[1 - refused]), format!("process {} on ", tools[1 - refused].id()));
+    let mut said = String::new();
+    tools[refused].stdout.take().unwrap().read_to_string(&mut said).unwrap();
+    assert_eq!(tools[refused].wait().unwrap().code(), Some(4), "{said}");
+    assert!(said.contains(&holder) && said.contains("Wait for it to end") && !root.join(names[refused]).exists(), "{said}");
+
+    until("the leader is drained", || live.has_drained_node());
+    let heal = |flags: &[&str]| {
+        Command::new(TOOL).arg("heal").arg(&run).arg("--cluster").arg(root.join("cluster.toml")).args(flags).output().unwrap()
+    };
+    let declined = heal(&[]);
+    assert_ends(&declined, 2, "nothing was undone");
+    assert_ends(&declined, 2, &holder);
+    assert_ends(&heal(&["--force"]), 2, "runs in progress were skipped");
+    assert!(live.has_drained_node() && pending(&run).unwrap().len() == 1);
+
+    tools[1 - refused].kill().unwrap();
+    tools[1 - refused].wait().unwrap();
+    until("the watchdog is done", || watchdog_of(&run).is_none());
+    assert!(!live.has_drained_node() && pending(&run).unwrap().is_empty());
+    until("the lease expires", || {
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        text(&heal(&[])) == "nothing is left behind\n"
+    });
 }
 
 #[test]

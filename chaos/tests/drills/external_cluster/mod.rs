@@ -48,6 +48,9 @@ fn kill_then(kind: &str, lasts: &str, length: &str) -> String {
 /// An operator's control script, called as `sh control kill 2`.
 const CONTROL: &str = r#"
 cd "$(dirname "$0")"
+wait_for_exit() {
+    while grep -Eqs '^State:[[:space:]]+[^Z[:space:]]' /proc/"$(cat node-$1.pid)"/task/*/status; do sleep 0.02; done
+}
 case $1 in
     start) [ -e supervised ] || sh control launch $2 ;;
     launch)
@@ -57,10 +60,11 @@ case $1 in
         kill -KILL "$(cat node-$2.pid)"
         # A supervisor restarts the node before a slow command, such as ssh, has returned.
         if [ -e supervised ]; then
-            while grep -Eqs '^State:[[:space:]]+[^Z[:space:]]' /proc/"$(cat node-$2.pid)"/task/*/status; do sleep 0.02; done
+            wait_for_exit $2
             sh control launch $2
             sleep 1
         fi ;;
+    stop) kill -TERM "$(cat node-$2.pid)" && wait_for_exit $2 ;;
     pause) kill -STOP "$(cat node-$2.pid)" ;;
     resume) kill -CONT "$(cat node-$2.pid)" ;;
     cut) touch cut-$2-$3 && echo $2-$3 >> cut.log ;;
@@ -110,7 +114,7 @@ impl ExternalCluster {
         let mut cluster = "serial_key_file = \"serial.key\"\nmidtrans_keys_file = \"midtrans.keys\"\n\
              xendit_tokens_file = \"xendit.tokens\"\n\n[commands]\n"
             .to_owned();
-        for name in ["kill", "start", "pause", "resume"] {
+        for name in ["kill", "stop", "start", "pause", "resume"] {
             cluster += &format!("{name} = [\"sh\", \"{{control}}\", \"{name}\", \"{{id}}\"]\n");
         }
         for name in ["cut", "heal"] {
@@ -209,7 +213,13 @@ fn text(output: &Output) -> String {
 fn external_cluster_is_drilled_and_keeps_running() {
     let _machine = shared();
     let found = ExternalCluster::start();
+    let gentle =
+        without_faults("6s").required_fault("drain-leader", "100ms", "500ms").required_fault("stop-leader", "2s", "200ms");
+    let unformed = found.run_scenario(&gentle.to_string(), "unformed").output().unwrap();
+    assert!(text(&unformed).contains("a drain needs a cluster with drill ledgers"), "{}", text(&unformed));
+
     let output = found.run(["6s", "2s"], "run").output().unwrap();
+    assert!(text(&output).contains("the orders go to the real ledger"), "{}", text(&output));
     let run = found.root.join("run");
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
     assert!(found.runs(), "the tool leaves external nodes running");
@@ -235,7 +245,7 @@ fn external_cluster_is_drilled_and_keeps_running() {
     }
     assert_eq!((started, ready, exited), (4, 4, 1), "three were found, and one was killed and started again");
 
-    let again = found.run(["6s", "2s"], "again").args(["--confirm", "drill"]).output().unwrap();
+    let again = found.run_scenario(&gentle.to_string(), "again").args(["--confirm", "drill"]).output().unwrap();
     assert_eq!(verdict::broken(&found.root.join("again")), Vec::<String>::new(), "{}", text(&again));
     let live = RunFacts::read(&RunFolder::open(&found.root.join("again")).unwrap()).unwrap();
     assert!(facts.live.is_none() && facts.serial_key == "5a".repeat(32), "an unformed cluster is drilled in its real ledger");

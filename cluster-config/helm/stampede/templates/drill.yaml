@@ -1,5 +1,9 @@
 {{- $drill := .Values.drill }}
 {{- if and $drill.enabled (not .Values.restore.target) }}
+{{- $pods := list }}
+{{- range until (int .Values.nodes.count) }}
+{{- $pods = append $pods (printf "%s-%d" $.Release.Name .) }}
+{{- end }}
 {{- $metadata := include "stampede.metadata" (list . "drill" "-drill") -}}
 apiVersion: v1
 kind: ServiceAccount
@@ -20,10 +24,17 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [delete]
-    resourceNames:
-      {{- range until (int .Values.nodes.count) }}
-      - {{ $.Release.Name }}-{{ . }}
-      {{- end }}
+    resourceNames: {{ toJson $pods }}
+  {{- if $drill.linkSidecars }}
+  - apiGroups: [""]
+    resources: [pods/ephemeralcontainers]
+    verbs: [update]
+    resourceNames: {{ toJson $pods }}
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+    resourceNames: {{ toJson $pods }}
+  {{- end }}
   # RBAC cannot limit `create` to names, so this covers the namespace.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
@@ -88,6 +99,9 @@ spec:
                   valueFrom: {fieldRef: {fieldPath: metadata.name}}
                 # kubectl keeps a cache there.
                 - {name: HOME, value: /tmp}
+                {{- if $drill.linkSidecars }}
+                - {name: STAMPEDE_DRILL_IMAGE, value: {{ quote $drill.image }}}
+                {{- end }}
                 {{- include "stampede.trustEnv" . | nindent 16 }}
               resources: {{ toJson $drill.resources }}
               volumeMounts:

@@ -2,12 +2,9 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::sync::Arc;
 
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
-
-use crate::host::network::tun::Tun;
 
 /// Maximum number of delayed packets per direction: one second of traffic at 1.5 MB/s. Further
 /// packets are dropped, as by a real switch.
@@ -22,7 +19,7 @@ pub(super) struct DelayedPacket {
 }
 
 /// Delivers packets until the channel closes.
-pub(super) async fn deliver(mut coming: mpsc::Receiver<DelayedPacket>, to: Arc<Tun>) {
+pub(super) async fn deliver(mut coming: mpsc::Receiver<DelayedPacket>, write: impl Fn(&[u8]) -> std::io::Result<()>) {
     let mut waiting = BinaryHeap::new();
     loop {
         let next = waiting.peek().map(|Reverse(DelayedPacket { due, .. })| *due);
@@ -34,7 +31,7 @@ pub(super) async fn deliver(mut coming: mpsc::Receiver<DelayedPacket>, to: Arc<T
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
                 let Some(Reverse(late)) = waiting.pop() else { continue };
                 // A packet that the interface rejects is lost.
-                let _lost = to.write(&late.packet);
+                let _lost = write(&late.packet);
             }
         }
     }

@@ -7,6 +7,7 @@
 
 mod delay_queue;
 mod packet_filter;
+pub(crate) mod sidecar;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -42,7 +43,8 @@ pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &LinkMatrix) -
         let mut ways = BTreeMap::new();
         for (&to, end) in tuns.iter().filter(|(to, _)| **to != from) {
             let (late, coming) = mpsc::channel(DELAYED_PACKETS_MAX);
-            carriers.spawn(delay_queue::deliver(coming, Arc::clone(end)));
+            let receiver = Arc::clone(end);
+            carriers.spawn(delay_queue::deliver(coming, move |packet| receiver.write(packet)));
             let gate = PacketFilter::new(seed, (from, to), Instant::now());
             let way = DirectedLink {
                 direction: (from, to),

@@ -47,6 +47,17 @@ impl LiveCluster {
     }
 
     pub(super) fn cli(&self, arguments: &str) -> Value {
+        let output = self.try_cli(arguments);
+        assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    pub(super) fn has_drained_node(&self) -> bool {
+        let rows: Vec<Value> = serde_json::from_slice(&self.try_cli("status").stdout).unwrap();
+        rows.iter().any(|row| row["drained"] == true)
+    }
+
+    fn try_cli(&self, arguments: &str) -> Output {
         let config = |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
         let configs = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap());
         let addresses = |port: &str| {
@@ -56,9 +67,7 @@ impl LiveCluster {
         let mut command = Command::new(node_program());
         command.args(arguments.split(' ')).args(["--server", &addresses("client"), "--admin", &addresses("admin")]);
         command.args(["--context", "none", "--tls-dir", "certs/admin-ops", "--timeout", "60s", "--output", "json"]);
-        let output = command.current_dir(&self.0.root).output().unwrap();
-        assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
-        serde_json::from_slice(&output.stdout).unwrap()
+        command.current_dir(&self.0.root).output().unwrap()
     }
 
     /// Buys two stamps.
@@ -145,7 +154,10 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     assert_eq!(refused.status.code(), Some(3), "{}", text(&refused));
     assert!(text(&refused).contains("certificate not valid for name"), "{}", text(&refused));
     live.edit_file(|file| file.replace("other.example", "localhost"));
+    // It also finds no webhook port, as on a cluster without gateway secrets.
+    live.edit_file(|file| file.replace("webhook = ", "# webhook = "));
     let third = live.drill_safely(&scenario("1s", ""), "third");
+    assert!(verdict_of(&third).narrowed.iter().any(|narrowed| narrowed.why.contains("webhook port")));
 
     let earlier = EarlierRun::read_all(&RunFolder::open(&third).unwrap()).unwrap();
     assert_eq!(earlier.iter().map(|run| (run.drill_id, run.retried.len())).collect::<Vec<_>>(), [(ids[1], 100), (ids[0], 100)]);

@@ -1,0 +1,60 @@
+//! Drains by a drill, and their undo.
+//!
+//! A node treats a drain with a drill id as a drill's: it expires, and is apart from an operator's
+//! (`drill_ledger.proto`). An external node is never drained without one.
+
+use anyhow::{Context, ensure};
+use tokio::time::timeout;
+
+use super::{DRILL_IDS, in_drill, until_served};
+use crate::client::NodeAddress;
+use crate::cluster::{AdminApi, Cluster, Node, NodeUnavailable, admin_client};
+use crate::host::undo::{ConfirmedCommands, UndoCommand};
+use crate::limits;
+use crate::proto::admin::SetDrainedRequest;
+
+impl Node {
+    /// # Errors
+    /// [`NodeUnavailable`] if the node refuses or does not respond. Any other error means that the
+    /// undo journal cannot be written.
+    pub(crate) async fn set_drained(&self, drained: bool) -> anyhow::Result<()> {
+        let (runner, undo) = (self.commands().map(|commands| &commands.runner), undo_of(&self.address()));
+        runner.filter(|_| drained).map_or(Ok(()), |runner| runner.mark_pending(&undo))?;
+        let verb = if drained { "drain" } else { "undrain" };
+        let unavailable = |error| NodeUnavailable(format!("failed to {verb} node {}: {error}", self.id()));
+        send(self.admin_api(), drained).await.map_err(unavailable)?;
+        runner.filter(|_| !drained).map_or(Ok(()), |runner| runner.mark_undone(&undo))
+    }
+}
+
+async fn send(mut admin: AdminApi, drained: bool) -> anyhow::Result<()> {
+    let call = timeout(limits::CONTROL_DEADLINE, admin.set_drained(SetDrainedRequest { drained }));
+    call.await.context("no response")?.map(drop).map_err(|status| anyhow::anyhow!("{}", status.message()))
+}
+
+/// It names the address, because discovery may only guess a node's id.
+fn undo_of(node: &NodeAddress) -> UndoCommand {
+    UndoCommand { what: format!("the drain of node {}", node.node), command: vec!["undrain".to_owned(), node.admin.clone()] }
+}
+
+/// Lets a clean-up undo a drill's drain of `node`.
+pub(in crate::cluster) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
+    let (line, node) = (undo_of(node).command, in_drill(node, DRILL_IDS.start));
+    let undrain = move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(async { send(admin_client(&node.admin, &node.door), false).await })
+    };
+    confirmed.add_call(line, Box::new(undrain));
+}
+
+/// Checks that every node lets this drill undo a drain, by undoing one that is not there.
+pub(in crate::cluster) async fn check_undo(cluster: &Cluster) -> anyhow::Result<()> {
+    ensure!(cluster.live().is_some(), "a drain needs a cluster with drill ledgers: form and upgrade it, or remove the fault");
+    for node in cluster.nodes() {
+        let undrain = |mut admin: AdminApi| async move { admin.set_drained(SetDrainedRequest { drained: false }).await };
+        until_served(&[node.admin_api()], undrain).await.with_context(|| {
+            format!("node {} would not let this drill undo a drain; upgrade it, or remove the fault", node.id())
+        })?;
+    }
+    Ok(())
+}

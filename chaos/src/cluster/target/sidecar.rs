@@ -1,0 +1,220 @@
+//! The hidden command that runs a link sidecar, and adds one to a pod as an ephemeral container.
+//!
+//! Kubernetes can neither stop nor remove such a container. A second one therefore tells the
+//! sidecar to exit, and both stay in the pod's description until the pod is replaced.
+
+use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use serde_json::{Value, json};
+
+use super::{Leftover, block_on, output_of};
+use crate::host::network::Impairment;
+use crate::host::network::switch::sidecar::{self, READY, from_netem, to_netem};
+use crate::limits;
+
+/// The name of the command in the tool's command line.
+pub(super) const COMMAND: &str = "link-sidecar";
+
+#[derive(Debug, clap::Subcommand)]
+pub enum LinkSidecar {
+    /// Impair what this network namespace sends to a peer.
+    Run {
+        #[command(flatten)]
+        terms: Terms,
+        peer: String,
+        address: Ipv4Addr,
+    },
+    /// End the sidecar for a peer in this network namespace.
+    Stop { peer: String },
+    /// Start a sidecar in a pod.
+    Add {
+        #[command(flatten)]
+        terms: Terms,
+        /// An image whose entry point is this tool.
+        #[arg(long)]
+        image: String,
+        #[command(flatten)]
+        link: PodLink,
+    },
+    /// End a sidecar in a pod.
+    Remove(PodLink),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Terms {
+    /// The impairment, such as "delay 20ms 10ms loss 1%".
+    #[arg(long, value_parser = from_netem)]
+    netem: Impairment,
+    /// The time after which the sidecar exits by itself.
+    #[arg(long)]
+    seconds: u32,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct PodLink {
+    /// The sender's pod.
+    from: String,
+    /// The receiver's pod.
+    to: String,
+    /// Flags for kubectl.
+    #[arg(last = true)]
+    scope: Vec<String>,
+}
+
+impl LinkSidecar {
+    /// # Errors
+    /// The kernel or Kubernetes refuses, or a container does not start or exit in time.
+    pub fn execute(&self) -> anyhow::Result<()> {
+        match self {
+            Self::Run { terms, peer, address } => {
+                block_on(sidecar::run(peer, *address, terms.netem, Duration::from_secs(terms.seconds.into())))?
+            }
+            Self::Stop { peer } => Ok(block_on(sidecar::stop(peer))??),
+            Self::Add { terms, image, link } => link.add(terms, image),
+            Self::Remove(link) => link.remove(),
+        }
+    }
+}
+
+impl PodLink {
+    fn add(&self, terms: &Terms, image: &str) -> anyhow::Result<()> {
+        let receiver = self.pod(&self.to)?;
+        let address = receiver["status"]["podIP"].as_str().with_context(|| format!("the pod {} has no address", self.to))?;
+        let (netem, seconds) = (format!("--netem={}", to_netem(&terms.netem)), format!("--seconds={}", terms.seconds));
+        // Only root keeps added capabilities.
+        let rights = json!({
+            "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+            "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "MKNOD"]},
+        });
+        let args = [COMMAND, "run", &self.to, address, &netem, &seconds];
+        let name = self.start(json!({"image": image, "args": args, "securityContext": rights}))?;
+        until(&format!("the sidecar {name} of {} did not start", self.from), || {
+            let state = state(&self.pod(&self.from)?, &name);
+            if state != State::Waiting {
+                let log = self.kubectl(&["logs", &self.from, "--container", &name], "")?;
+                ensure!(state == State::Running, "the sidecar {name} of {} exited: {}", self.from, log.trim());
+                return Ok(log.lines().any(|line| line == READY).then_some(()));
+            }
+            Ok(None)
+        })
+    }
+
+    fn remove(&self) -> anyhow::Result<()> {
+        let mut is_asked = false;
+        until(&format!("the sidecar of {} for {} did not exit", self.from, self.to), || {
+            let pod = self.pod(&self.from)?;
+            let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else { return Ok(Some(())) };
+            // A sidecar that is still starting would miss the request.
+            if !is_asked && state(&pod, container["name"].as_str().unwrap_or_default()) == State::Running {
+                let rights = json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
+                self.start(
+                    json!({"image": container["image"], "args": [COMMAND, "stop", self.to], "securityContext": rights}),
+                )?;
+                is_asked = true;
+            }
+            Ok(None)
+        })
+    }
+
+    /// Adds an ephemeral container to the sender's pod, and returns its name. Several links change
+    /// at once, so a write that loses a race is tried again.
+    fn start(&self, mut container: Value) -> anyhow::Result<String> {
+        until(&format!("the pod {} kept changing", self.from), || {
+            let mut pod = self.pod(&self.from)?;
+            let namespace = pod["metadata"]["namespace"].as_str().with_context(|| format!("there is no pod {}", self.from))?;
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{}/ephemeralcontainers", self.from);
+            let mut containers = pod["spec"]["ephemeralContainers"].as_array().cloned().unwrap_or_default();
+            let name = format!("stampede-drill-{}", containers.len());
+            container["name"] = json!(name);
+            containers.push(container.clone());
+            pod["spec"]["ephemeralContainers"] = json!(containers);
+            match self.kubectl(&["replace", "--raw", &path, "--filename=-"], &pod.to_string()) {
+                Err(error) if error.to_string().contains("(Conflict)") => Ok(None),
+                result => result.map(|_| Some(name)),
+            }
+        })
+    }
+
+    /// Returns null if there is no such pod.
+    fn pod(&self, name: &str) -> anyhow::Result<Value> {
+        let found = self.kubectl(&["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
+        Ok(if found.trim().is_empty() { Value::Null } else { serde_json::from_str(&found)? })
+    }
+
+    fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
+        let scope = self.scope.iter().map(String::as_str);
+        output_of(&["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(), input)
+    }
+}
+
+fn until<T>(failure: &str, mut poll: impl FnMut() -> anyhow::Result<Option<T>>) -> anyhow::Result<T> {
+    let end = Instant::now() + limits::SIDECAR_DEADLINE;
+    while Instant::now() < end {
+        if let Some(result) = poll()? {
+            return Ok(result);
+        }
+        std::thread::sleep(limits::SIDECAR_POLL_INTERVAL);
+    }
+    bail!("after {} s, {failure}: see `kubectl describe pod`", limits::SIDECAR_DEADLINE.as_secs())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    Waiting,
+    Running,
+    Terminated,
+}
+
+fn state(pod: &Value, container: &str) -> State {
+    let mut statuses = pod["status"]["ephemeralContainerStatuses"].as_array().into_iter().flatten();
+    match statuses.find(|status| status["name"] == container).map(|status| &status["state"]) {
+        Some(state) if state["terminated"].is_object() => State::Terminated,
+        Some(state) if state["running"].is_object() => State::Running,
+        _ => State::Waiting,
+    }
+}
+
+/// The peer and the container of each sidecar that has not exited.
+fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(move |container| {
+        let (args, name) = (&container["args"], container["name"].as_str()?);
+        let is_active = args[0] == COMMAND && args[1] == "run" && state(pod, name) != State::Terminated;
+        is_active.then_some((args[2].as_str()?, container))
+    })
+}
+
+pub(super) fn leftovers(pod: &Value, tool: &str, scope: &[String]) -> Vec<Leftover> {
+    let name = pod["metadata"]["name"].as_str().unwrap_or_default();
+    let leftover = |(peer, _): (&str, &Value)| Leftover {
+        what: format!("the sidecar of {name} for its link to {peer}"),
+        undo: [tool, COMMAND, "remove", name, peer, "--"].map(str::to_owned).into_iter().chain(scope.to_vec()).collect(),
+    };
+    active(pod).map(leftover).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_sidecars_that_have_not_exited_are_leftovers() {
+        let container = |name, verb, peer| json!({"name": name, "args": [COMMAND, verb, peer]});
+        let status = |name, state: &str| json!({"name": name, "state": {state: {}}});
+        let containers = [
+            container("a", "run", "p-1"),
+            container("b", "stop", "p-1"),
+            container("c", "run", "p-2"),
+            container("d", "run", "p-3"),
+            json!({"name": "debugger"}),
+        ];
+        let pod = json!({
+            "metadata": {"name": "p-0"},
+            "spec": {"ephemeralContainers": containers},
+            "status": {"ephemeralContainerStatuses": [status("a", "terminated"), status("c", "running")]},
+        });
+        let undos: Vec<_> = leftovers(&pod, "tool", &[]).iter().map(|leftover| leftover.undo.join(" ")).collect();
+        assert_eq!(undos, ["tool link-sidecar remove p-0 p-2 --", "tool link-sidecar remove p-0 p-3 --"]);
+    }
+}
