@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = PortalBug::DeliverToEveryPortal as u8;
+pub const LAST: u8 = RepeatBug::IgnoreSecondId as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -186,6 +186,27 @@ pub(crate) enum PortalBug {
 }
 
 impl PortalBug {
+    #[inline]
+    pub(crate) fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that takes a repeated request for a new one. The numbers continue [`PortalBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum RepeatBug {
+    /// Forgets a stamping once it has left the write buffer.
+    ForgetUncachedStampings = 51,
+    /// Forgets the settlement of a refund once it has left the write buffer.
+    ForgetUncachedSettlements = 52,
+    /// Uses a second stamp for a repeated `StampFromAccount`.
+    StampFromAccountAgain = 53,
+    /// Does not find a payment by its second id.
+    IgnoreSecondId = 54,
+}
+
+impl RepeatBug {
     #[inline]
     pub(crate) fn is_active(self) -> bool {
         is(self as u8)

@@ -10,6 +10,7 @@ use super::LedgerView;
 use crate::domain::names::{OrderId, PaymentId, PaymentName};
 use crate::domain::payment::{Payment, PaymentDetails};
 use crate::limits;
+use crate::planted::RepeatBug;
 
 /// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
@@ -79,5 +80,5 @@ pub fn find<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Paymen
         return Ok(Some(payment));
     }
     let aliased = once(name).chain(&other_spellings(name)).find_map(|name| view.alias(name).transpose()).transpose()?;
-    aliased.map_or(Ok(None), |id| view.payment(&name.with_id(id)))
+    aliased.filter(|_| !RepeatBug::IgnoreSecondId.is_active()).map_or(Ok(None), |id| view.payment(&name.with_id(id)))
 }

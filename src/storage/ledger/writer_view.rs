@@ -12,13 +12,20 @@ use crate::domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
     Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
-use crate::planted::Bug;
+use crate::planted::{Bug, RepeatBug};
 use crate::storage::{StorageError, keys};
 
 pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,
     /// A drill is too short to need any.
     pub(super) passed: Option<&'a Watermarks>,
+}
+
+impl WriterView<'_> {
+    /// For the planted bugs that forget what has left the write buffer.
+    fn is_flushed(&self, key: Vec<u8>) -> bool {
+        self.records.source.buffers()[0].find(&keys::in_ledger(self.records.drill, key), |_| ()).is_none()
+    }
 }
 
 impl LedgerView for WriterView<'_> {
@@ -41,20 +48,23 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        if Bug::ForgetUncachedPayments.is_active() {
-            let key = keys::in_ledger(self.records.drill, keys::payment(name));
-            if self.records.source.buffers()[0].find(&key, |_| ()).is_none() {
-                return Ok(None);
-            }
+        if Bug::ForgetUncachedPayments.is_active() && self.is_flushed(keys::payment(name)) {
+            return Ok(None);
         }
         view::payment(&self.records, name)
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
+        if RepeatBug::ForgetUncachedSettlements.is_active() && self.is_flushed(keys::refund(payment)) {
+            return Ok(view::refund(&self.records, payment)?.filter(|refund| refund.settled.is_none()));
+        }
         view::refund(&self.records, payment)
     }
 
     fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+        if RepeatBug::ForgetUncachedStampings.is_active() && self.is_flushed(keys::stamping(order, document)) {
+            return Ok(None);
+        }
         view::stamping(&self.records, order, document)
     }
 

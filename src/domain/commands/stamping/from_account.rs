@@ -13,7 +13,7 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::names::{AccountId, DocumentDigest};
 use crate::domain::stamping::reference::stamping_key;
 use crate::domain::stamping::{DocumentRef, Stamping};
-use crate::planted::DocumentBug;
+use crate::planted::{DocumentBug, RepeatBug};
 
 pub(in crate::domain::commands) fn decide<V: LedgerView>(
     view: &V,
@@ -24,6 +24,7 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let outcome = |Stamping { order, series, number, .. }| Outcome::StampedFromAccount { order, series, number };
     let earlier = view.account_stamping(account, reference.map_or(document, DocumentRef::index_key))?;
+    let earlier = earlier.filter(|_| !RepeatBug::StampFromAccountAgain.is_active());
     if let Some(earlier) =
         earlier.filter(|earlier| earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active())
     {
