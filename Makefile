@@ -79,6 +79,7 @@ PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
+PYTHON_SOURCES += tests/mutants/judge.py
 PYTHON_SOURCES += examples/purchase.py
 PYTHON_SOURCES += benches/support/documents.py
 # The generated client of the example, for the type checker.
@@ -100,6 +101,7 @@ SEEDS ?= 200
 DEMO_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
+MUTANT_ARGS ?=
 FUZZ_SECONDS ?= 10
 FUZZ_TARGET ?= notifications replay_files statements payouts audit_lines serial_codes manifests documents
 ARGS ?= --help
@@ -113,7 +115,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 # Each removes a safeguard against disk faults, and fails a directed test. 29 fails a storage test.
 DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31
 
-.PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
+.PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants ledger-mutants
 .PHONY: record-release fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
 .PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium pdf-tools verify-pages docs msrv advisories
 
@@ -271,6 +273,11 @@ planted: setup
 
 mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker; a full run takes many hours (MUTANTS=chaos/src/checks/ledger/money.rs)
 	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --package stampede-chaos --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
+
+ledger-mutants: build $(CARGO_MUTANTS) ## Check how many of 60 changes to the ledger the simulation and a short drill find (MUTANT_ARGS="--seed 2")
+	$(WITH_ROCKSDB) STAMPEDE_REVISION=unknown RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/test-rustc tests/mutants/judge.py $(MUTANT_ARGS) \
+	  --cargo-mutants $(CARGO_MUTANTS) --tool $(BIN)/stampede-chaos --folder $(CARGO_TARGET_DIR)/ledger-mutants \
+	  -- cargo test $(ALL) --target-dir $(abspath $(CARGO_TARGET_DIR))/ledger-mutants/target
 
 fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=statements)
 	@[ "$(FUZZ_SECONDS)" -gt 0 ] || { echo "FUZZ_SECONDS must be a positive number." >&2; exit 1; }

@@ -7,6 +7,7 @@ use crate::proto::{admin, v1};
 
 pub use crate::cluster::target::sidecar::{LinkSidecar, PodLink, Terms};
 pub use crate::commands::external::{DrilledCluster, plan_on_test_cluster};
+pub use crate::history::accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
 pub use crate::history::cluster::repair::{ListedRepair, RepairSample};
 pub use crate::history::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, TransferFailed};
 pub use crate::model::documents::DocumentCommand;

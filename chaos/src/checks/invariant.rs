@@ -104,7 +104,8 @@ invariants! {
     Linearizability, "V11", "linearizable: the order of the log explains every response",
     "Each log position belongs to one call, the order of the log respects real time, and the \
      checker's model gives the same response to every write and read. An independent search, which \
-     does not use the log, checks every order with an unknown call and 1 % of the others.";
+     does not use the log, checks every order with an unknown call and 1 % of the others, except \
+     those that an account stamps from.";
 
     UnknownsResolve, "V12", "every unknown outcome can be resolved by its id after the heal",
     "The outcome of every write that a client gave up on is found by a retry or a lookup, within \

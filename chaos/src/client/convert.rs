@@ -16,6 +16,7 @@ pub(super) fn command(request: &Request) -> v1::Command {
         Request::CancelOrder { .. } => v1::command::Command::CancelOrder(cancel_order(request)),
         Request::VoidOrder { .. } => v1::command::Command::VoidOrder(void_order(request)),
         Request::StampDocument { .. } => v1::command::Command::StampDocument(stamp_document(request)),
+        Request::Document(call) => v1::command::Command::StampFromAccount(super::accounts::stamp_from_account(call)),
         other => unreachable!("not a batch command: {other:?}"),
     };
     v1::Command { command: Some(command) }
@@ -52,7 +53,7 @@ pub(super) fn stamp_document(request: &Request) -> v1::StampDocumentRequest {
     v1::StampDocumentRequest { order_id: order_text(*order), document_sha256: document.to_vec(), ..Default::default() }
 }
 
-fn wire_consistency(consistency: Consistency) -> i32 {
+pub(super) fn wire_consistency(consistency: Consistency) -> i32 {
     match consistency {
         Consistency::Linearizable => v1::ReadConsistency::Linearizable.into(),
         Consistency::Stale => v1::ReadConsistency::Stale.into(),
@@ -76,7 +77,7 @@ pub(super) fn verify_serial(code: &str, consistency: Consistency, document: Opti
     v1::VerifySerialRequest { code: code.to_owned(), consistency: wire_consistency(consistency), document_sha256 }
 }
 
-const fn wire_order_state(state: OrderState) -> v1::OrderState {
+pub(super) const fn wire_order_state(state: OrderState) -> v1::OrderState {
     match state {
         OrderState::AwaitingPayment => v1::OrderState::AwaitingPayment,
         OrderState::Issued => v1::OrderState::Issued,

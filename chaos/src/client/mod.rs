@@ -16,6 +16,7 @@
 //! to the admin port (`operators`, `refunds`) are unary, and so is each `batch` of a bulk load.
 //! [`crate::traffic`] decides which requests to send, and when to retry.
 
+mod accounts;
 mod batch;
 mod channel;
 mod classify;
@@ -153,6 +154,10 @@ pub struct Client {
     has_refund_service: AtomicBool,
     /// Approvals are sent under another name than entries.
     pub(crate) has_second_clerk: bool,
+    /// The tool started the nodes, so it has a portal's role and the real ledger.
+    pub(crate) is_local: bool,
+    /// The nodes are local and enforce no roles, so the tool may act as a sealer.
+    pub(crate) may_seal: bool,
 }
 
 /// State for responses that no caller waits for any more.
@@ -223,6 +228,7 @@ impl Client {
             slots: ConnectionSlots::new(clients.connection_calls_max),
             portals: BTreeMap::new(),
         };
+        let is_local = addresses.iter().all(|address| address.door.external.is_none());
         Self {
             nodes: addresses.iter().map(connect).collect(),
             recorder: recorder.clone(),
@@ -233,6 +239,8 @@ impl Client {
             receipts,
             has_refund_service: AtomicBool::new(false),
             has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
+            is_local,
+            may_seal: is_local && addresses.iter().all(|address| !address.door.has_tls()),
         }
     }
 

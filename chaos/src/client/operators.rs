@@ -34,6 +34,11 @@ pub(super) async fn call_admin(
             let set = admin::SetPolicyRequest { version, void_refund_percent, void_window_ms };
             call!(client, set_policy, set, is_read, deadline, policy_set)
         }
+        Request::RotateSerialKey { to, .. } => {
+            let rotated =
+                |it: admin::RotateSerialKeyResponse| or_unknown(written(it.receipt, WriteAnswer::StepTaken), "a rotation");
+            call!(client, rotate_serial_key, admin::RotateSerialKeyRequest { key_check: to.into() }, is_read, deadline, rotated)
+        }
         Request::GetPolicy => call!(client, get_policy, admin::GetPolicyRequest {}, is_read, deadline, policy_read),
         Request::ListRefundsDue { page_size, page_token, .. } => {
             let list = admin::ListRefundsDueRequest { page_size, page_token: page_token.into() };

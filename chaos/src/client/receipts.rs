@@ -7,8 +7,8 @@ use std::sync::OnceLock;
 
 use parking_lot::Mutex;
 
-use super::convert;
-use crate::history::{Outcome, Read, ReadAnswer, Record, Recorder, SeriesCode, Text, WriteAnswer, Written};
+use super::{accounts, convert};
+use crate::history::{Outcome, Place, Read, ReadAnswer, Record, Recorder, SeriesCode, Text, WriteAnswer, Written};
 use crate::proto::v1;
 use crate::util::hash::Map;
 
@@ -37,6 +37,8 @@ impl Subject {
 pub(crate) struct Receipts {
     /// Unset by default, because only a scenario with a disaster has a use for them.
     kept: OnceLock<Mutex<Map<Subject, Text>>>,
+    /// Those of the few calls about documents, by the position of their first execution.
+    of_documents: Mutex<Map<Place, Text>>,
     recorder: Option<Recorder>,
 }
 
@@ -78,6 +80,11 @@ impl Receipts {
 
     /// Keeps the receipt that came with `outcome`, which it returns.
     pub(super) fn keep(&self, receipt: &str, outcome: Outcome) -> Outcome {
+        if let Outcome::Written(Written { receipt: at, answer: WriteAnswer::StampUsed { .. } | WriteAnswer::SealRecorded }) =
+            &outcome
+        {
+            self.of_documents.lock().insert(at.place, receipt.into());
+        }
         if let (Some(kept), false) = (self.kept.get(), receipt.is_empty()) {
             kept.lock().extend(Subject::of(&outcome).map(|subject| (subject, receipt.into())));
         }
@@ -90,6 +97,20 @@ impl Receipts {
 
     pub(super) fn stamped(&self, mut response: v1::StampDocumentResponse) -> Outcome {
         self.keep(&take(&mut response.recovery_receipt), self.with_state(response.present, convert::stamped(response)))
+    }
+
+    pub(super) fn stamp_used(&self, mut response: v1::StampFromAccountResponse) -> Outcome {
+        self.keep(&take(&mut response.recovery_receipt), self.with_state(response.present, accounts::stamp_used(response)))
+    }
+
+    pub(super) fn sealed(&self, response: v1::RecordSealResponse) -> Outcome {
+        let outcome = convert::or_unknown(convert::written(response.receipt, WriteAnswer::SealRecorded), "RecordSeal");
+        self.keep(&response.recovery_receipt, outcome)
+    }
+
+    /// The receipt of the stamping or the seal at this position.
+    pub(crate) fn of_document(&self, place: Place) -> Option<Text> {
+        self.of_documents.lock().get(&place).cloned()
     }
 
     pub(super) fn order_read(&self, mut response: v1::GetOrderResponse) -> Outcome {

@@ -319,9 +319,7 @@ pub(super) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Out
         Some(command_result::Result::CancelOrder(response)) => receipts.cancelled(response),
         Some(command_result::Result::VoidOrder(response)) => receipts.voided(response),
         Some(command_result::Result::StampDocument(response)) => receipts.stamped(response),
-        Some(command_result::Result::StampFromAccount(_)) => {
-            Outcome::Unknown { why: "the batch was answered with the result of a command that no drill sends".into() }
-        }
+        Some(command_result::Result::StampFromAccount(response)) => receipts.stamp_used(response),
         Some(command_result::Result::Error(error)) => classify::outcome_of_command(&error),
         None => Outcome::Unknown { why: "the batch was answered without a result for this command".into() },
     }

@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::accounts::AccountClients;
 use super::refunds::RefundClients;
 use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, operators};
 use crate::history::{Outcome, Request};
 use crate::host::network::Role;
+use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::payment_service_client::PaymentServiceClient;
 use crate::proto::v1::RedeemReceiptRequest;
@@ -20,6 +22,7 @@ macro_rules! of_operators {
             | Request::OpenSeriesWithFloor { .. }
             | Request::SettleRefund { .. }
             | Request::SetPolicy { .. }
+            | Request::RotateSerialKey { .. }
             | Request::GetPolicy
             | Request::ListRefundsDue { .. }
             | Request::ListOrders(_)
@@ -57,11 +60,13 @@ pub(super) struct Unary {
     pub(super) operators: AdminServiceClient<Channel>,
     clerks: PaymentServiceClient<Channel>,
     refunds: RefundClients,
+    accounts: AccountClients,
 }
 
 impl Unary {
     pub(super) fn new(NodeAddress { client, admin, door: dialer, .. }: &NodeAddress) -> Self {
-        let public = issuance_client(client, &dialer.in_role(Role::Portal));
+        let portal = channel(client, &dialer.in_role(Role::Portal));
+        let public = IssuanceServiceClient::new(portal.clone()).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
         // One connection carries the payments of both gateways, which only a clerk may record.
         let clerk = || issuance_client(client, &dialer.in_role(Role::Clerk));
         let payment_reads = if dialer.has_tls() { clerk() } else { public.clone() };
@@ -76,6 +81,7 @@ impl Unary {
             redemptions,
             operators: AdminServiceClient::new(as_admin.clone()),
             clerks: PaymentServiceClient::new(as_clerk.clone()),
+            accounts: AccountClients { portal, admin: as_admin.clone() },
             refunds: RefundClients::new(as_admin, as_clerk, as_second_clerk),
         }
     }
@@ -97,7 +103,7 @@ pub(super) async fn call_unary(
     deadline: Option<Duration>,
     receipts: Arc<Receipts>,
 ) -> Outcome {
-    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks, refunds } = client;
+    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks, refunds, accounts } = client;
     macro_rules! public {
         ($method:ident, $message:expr, $outcome:expr) => {
             call!(public, $method, $message, !request.is_write(), deadline, $outcome)
@@ -131,6 +137,8 @@ pub(super) async fn call_unary(
             let redeem = RedeemReceiptRequest { recovery_receipt: receipt.to_string(), account_id: account.to_string() };
             call!(redemptions, redeem_receipt, redeem, false, deadline, convert::redeemed)
         }
+        Request::Document(call) => accounts.write(call, deadline, &receipts).await,
+        Request::Query(query) => accounts.query((**query).clone(), deadline).await,
         of_clerks!() => operators::call_payments(clerks, request, deadline, &receipts).await,
         of_refunds!() => refunds.call(request, deadline).await,
         of_operators!() => operators::call_admin(operators, request, deadline, &receipts).await,

@@ -1,7 +1,8 @@
 //! Control of a node that runs as a child process. The process is killed when its owner is dropped.
 
 use std::fs::File;
-use std::io;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -13,6 +14,7 @@ use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
+use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
 use super::{Binaries, config, restore};
 use crate::history::RunFolder;
@@ -49,6 +51,7 @@ pub(super) struct LocalProcess {
     pub(super) journal: Journal,
     /// The node starts with the program from which an upgrade starts.
     pub(super) has_previous_program: AtomicBool,
+    pub(super) ports: Hold,
 }
 
 impl LocalProcess {
@@ -97,6 +100,8 @@ impl LocalProcess {
             .stderr(append_to(&self.stderr_path())?)
             .process_group(0)
             .kill_on_drop(true);
+        let output = Output::from_now(self.stderr_path());
+        self.ports.release();
         let child = spawn(&mut command, self.resources.namespace.as_ref())
             .with_context(|| format!("starting {}", self.binaries.node.display()))?;
         let pid = child.id().context("the process exited during start-up")?;
@@ -106,7 +111,47 @@ impl LocalProcess {
             group.take_in(pid)?;
         }
         life.record_start(pid)?;
-        Ok(wait_for_exit(child, life.clone(), self.journal.clone(), undo))
+        // A namespace has its ports to itself.
+        let config = self.resources.namespace.is_none().then(|| self.files.config.clone());
+        let (ports, state) = (self.ports.clone(), life.clone());
+        Ok(wait_for_exit(child, life.clone(), self.journal.clone(), undo, move || {
+            ports.take(config.and_then(|config| listen_addresses(&config)).unwrap_or_default());
+            state.set_fatal_message(output.fatal_message());
+        }))
+    }
+}
+
+/// The addresses at which a node with this configuration listens.
+fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
+    let settings: toml::Table = std::fs::read_to_string(config).ok()?.parse().ok()?;
+    Some(settings.get("listen")?.as_table()?.values().filter_map(|value| value.as_str()?.parse().ok()).collect())
+}
+
+/// What one process adds to a file of standard error.
+pub(super) struct Output {
+    path: PathBuf,
+    from_byte: u64,
+}
+
+impl Output {
+    const TAIL_BYTES: u64 = 16 << 10;
+
+    pub(super) fn from_now(path: PathBuf) -> Self {
+        Self { from_byte: std::fs::metadata(&path).map_or(0, |file| file.len()), path }
+    }
+
+    /// The last error or panic that it printed, as one line.
+    pub(super) fn fatal_message(&self) -> Option<String> {
+        let (mut file, mut tail) = (File::open(&self.path).ok()?, Vec::new());
+        let from_byte = file.metadata().ok()?.len().saturating_sub(Self::TAIL_BYTES).max(self.from_byte);
+        file.seek(SeekFrom::Start(from_byte)).and_then(|_| file.read_to_end(&mut tail)).ok()?;
+        let tail = String::from_utf8_lossy(&tail);
+        let lines: Vec<&str> = tail.lines().collect();
+        let is_fatal =
+            |line: &&str| line.starts_with("error: ") || ["panicked", "error while loading"].iter().any(|it| line.contains(it));
+        // The second line has the next step, or the panic's text.
+        let message = lines[lines.iter().rposition(is_fatal)?..].iter().take(2).map(|line| line.trim());
+        Some(message.collect::<Vec<_>>().join("; ").replace(char::is_control, " "))
     }
 }
 
@@ -146,11 +191,12 @@ pub(super) fn append_to(path: &Path) -> anyhow::Result<Stdio> {
 }
 
 /// Owns the process: when this task is dropped, the process is killed.
-async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, undo: Undo) {
+async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, undo: Undo, on_exit: impl FnOnce()) {
     // `wait` would close standard input, which stops the node.
     let lifeline = child.stdin.take();
     let status = child.wait().await.ok();
     life.mark_gone();
+    on_exit();
     drop(lifeline);
     let exit = Exit { code: status.and_then(|status| status.code()), signal: status.as_ref().and_then(ExitStatus::signal) };
     // If the journal write fails, `heal` only tries to kill a process that is already gone.
@@ -175,4 +221,20 @@ pub fn remove_data(folder: &RunFolder) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fatal_message_is_that_of_the_last_process() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, earlier) = (folder.path().join("stderr.log"), "error: old\n next: none\n");
+        std::fs::write(&path, earlier).unwrap();
+        let output = Output::from_now(path.clone());
+        assert_eq!(output.fatal_message(), None);
+        std::fs::write(&path, format!("{earlier}INFO started\nerror: port 7 is in use\n next: free it\x1b\n")).unwrap();
+        assert_eq!(output.fatal_message().unwrap(), "error: port 7 is in use; next: free it ");
+    }
 }

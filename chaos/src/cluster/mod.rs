@@ -148,7 +148,8 @@ impl Cluster {
             let dialer = Dialer::to(namespace.as_ref()).with_identity(certificates.as_ref().map(Certificates::identity));
             let (address, own) = (member.address(dialer), NodeResources { disk, namespace, group });
             let (binaries, has_previous_program) = (binaries.clone(), scenario.faults.upgrade().into());
-            let local = LocalProcess { binaries, files, resources: own, journal: journal.clone(), has_previous_program };
+            let (journal, ports) = (journal.clone(), ports::Hold::default());
+            let local = LocalProcess { binaries, files, resources: own, journal, has_previous_program, ports };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
         let commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir);
@@ -344,7 +345,9 @@ impl Cluster {
             node.stop().ok().filter(|is_running| *is_running)?;
             match node.wait_down(deadline).await {
                 Some(exit) if exit.is_success() => None,
-                Some(exit) => Some(format!("node {} was stopped by SIGTERM and exited with {exit}", node.id())),
+                Some(exit) => {
+                    Some(format!("node {} was stopped by SIGTERM and exited with {}", node.id(), node.describe(exit)))
+                }
                 None => Some(format!("node {} did not stop on SIGTERM and was killed", node.id())),
             }
         });

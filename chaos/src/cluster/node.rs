@@ -164,7 +164,17 @@ impl Node {
 
     #[must_use]
     pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.state.unexpected_exits()
+        self.state.unexpected_exits().into_iter().map(|(exit, _)| exit).collect()
+    }
+
+    pub(crate) fn unexpected_exit_reports(&self) -> Vec<String> {
+        let report = |(_, how)| format!("node {} exited unexpectedly: {how}", self.id());
+        self.state.unexpected_exits().into_iter().map(report).collect()
+    }
+
+    /// Describes the node's last exit, with its fatal message.
+    pub(crate) fn describe(&self, exit: Exit) -> String {
+        self.state.describe(exit)
     }
 
     /// Whether the node is down after an exit that the tool did not cause.
@@ -222,7 +232,8 @@ impl Node {
             Some(true) => Ok(()),
             Some(false) => {
                 let hint = self.local().map(|local| format!(": see {}", local.stderr_path().display())).unwrap_or_default();
-                Err(NodeUnavailable(format!("node {id} exited{hint}")))
+                let how = self.wait_down(Duration::ZERO).await.map(|exit| format!(" with {}", self.describe(exit)));
+                Err(NodeUnavailable(format!("node {id} exited{}{hint}", how.unwrap_or_default())))
             }
             None => Err(NodeUnavailable(format!("node {id} did not respond within {} s", deadline.as_secs()))),
         }

@@ -3,11 +3,14 @@
 //! They lie below the ephemeral range (32768 and up on Linux, 49152 on macOS), so no outgoing
 //! connection can take the port of a node that is down. Nor can another drill on this machine: the
 //! range is divided into blocks, and the process that listens on a block's first port owns the
-//! whole block until it exits, however it exits.
+//! whole block until it exits, however it exits. A [`Hold`] keeps all other programs away.
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::Arc;
 
 use anyhow::Context;
+use parking_lot::Mutex;
+use tokio::net::TcpSocket;
 
 use crate::limits::NODES_MAX;
 
@@ -32,6 +35,32 @@ pub(super) struct Claim {
     pub(super) ports: Vec<Ports>,
     /// The provider serves its refund APIs here, if the scenario has them.
     pub(super) first: TcpListener,
+}
+
+/// Holds the ports of a process while it is down. The sockets do not listen, so a connection is
+/// refused as if the port were free.
+#[derive(Clone, Default)]
+pub(super) struct Hold(Arc<Mutex<Vec<TcpSocket>>>);
+
+impl Hold {
+    /// Skips a port that is taken already. The next start then fails, and says so.
+    pub(super) fn take(&self, addresses: impl IntoIterator<Item = SocketAddr>) {
+        let hold = |address| {
+            // The connections of the last process linger, so binding needs the option. Without it
+            // afterwards, no other socket can listen there.
+            let socket = TcpSocket::new_v4().ok()?;
+            socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).and_then(|()| socket.set_reuseaddr(false)).ok()?;
+            Some(socket)
+        };
+        self.0.lock().extend(addresses.into_iter().filter_map(hold));
+    }
+
+    pub(super) fn release(&self) {
+        for socket in self.0.lock().drain(..) {
+            // A process that is being started has a copy of each socket until its `exec`.
+            drop(socket.set_reuseaddr(true));
+        }
+    }
 }
 
 /// Finds a free block by binding its ports. Concurrent drills start at different blocks.
@@ -75,6 +104,22 @@ mod tests {
         ports.sort_unstable();
         ports.dedup();
         assert_eq!(ports.len(), 8 * usize::from(NODES_MAX * PER_NODE));
+    }
+
+    #[test]
+    fn held_port_refuses_connections_and_listeners_until_it_is_released() {
+        let (claim, hold) = (claim(1).unwrap(), Hold::default());
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, claim.ports[0].client));
+        // A probe's socket may live on in a process that another test is starting.
+        let start = std::time::Instant::now();
+        while hold.0.lock().is_empty() {
+            assert!(start.elapsed().as_secs() < 30, "it cannot be held");
+            hold.take([address]);
+        }
+        assert_eq!(TcpListener::bind(address).unwrap_err().kind(), std::io::ErrorKind::AddrInUse);
+        assert_eq!(std::net::TcpStream::connect(address).unwrap_err().kind(), std::io::ErrorKind::ConnectionRefused);
+        hold.release();
+        TcpListener::bind(address).unwrap();
     }
 
     /// Above the range, so that no other test takes them.

@@ -79,7 +79,10 @@ struct Shared {
     exit_expected: AtomicBool,
     /// The last process exited unexpectedly.
     exited_unexpectedly: AtomicBool,
-    unexpected: Mutex<Vec<UnexpectedExit>>,
+    /// Each with its description.
+    unexpected: Mutex<Vec<(UnexpectedExit, String)>>,
+    /// What the last process printed as it ended.
+    fatal_message: Mutex<Option<String>>,
     /// When the current process first responded.
     first_response: Mutex<Option<Instant>>,
 }
@@ -91,6 +94,7 @@ impl ProcessState {
             exit_expected: AtomicBool::new(false),
             exited_unexpectedly: AtomicBool::new(false),
             unexpected: Mutex::default(),
+            fatal_message: Mutex::default(),
             first_response: Mutex::default(),
         };
         Self { node, admin: Arc::new(admin), recorder, shared: Arc::new(shared) }
@@ -130,8 +134,17 @@ impl ProcessState {
         !self.is_running() && self.shared.exited_unexpectedly.load(Ordering::SeqCst)
     }
 
-    pub(super) fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+    pub(super) fn unexpected_exits(&self) -> Vec<(UnexpectedExit, String)> {
         self.shared.unexpected.lock().clone()
+    }
+
+    pub(super) fn set_fatal_message(&self, message: Option<String>) {
+        *self.shared.fatal_message.lock() = message;
+    }
+
+    /// Describes the exit of the last process, with its own message if it printed one.
+    pub(super) fn describe(&self, exit: Exit) -> String {
+        self.shared.fatal_message.lock().as_ref().map_or_else(|| exit.to_string(), |message| format!("{exit} ({message})"))
     }
 
     /// Records a start. `pid` is 0 for an external process.
@@ -175,7 +188,7 @@ impl ProcessState {
         if !self.is_exit_expected() {
             self.shared.exited_unexpectedly.store(true, Ordering::SeqCst);
             let unexpected = UnexpectedExit { node: self.node, exit };
-            self.shared.unexpected.lock().push(unexpected);
+            self.shared.unexpected.lock().push((unexpected, self.describe(exit)));
         }
         self.shared.process.send_replace(Process::Down(Some(exit)));
     }

@@ -59,6 +59,7 @@ pub(crate) struct Sealer {
     process: Mutex<Option<(Child, Undo)>>,
     /// The exits that the tool did not cause.
     unexpected: Mutex<Vec<ExitStatus>>,
+    ports: ports::Hold,
 }
 
 impl Cluster {
@@ -107,6 +108,7 @@ impl Cluster {
                 journal: journal.clone(),
                 process: Mutex::default(),
                 unexpected: Mutex::default(),
+                ports: ports::Hold::default(),
             })
         };
         Ok(Sealers {
@@ -142,6 +144,7 @@ impl Sealer {
             .stderr(append_to(&self.stderr_path())?)
             .process_group(0)
             .kill_on_drop(true);
+        self.ports.release();
         let child = command.spawn().with_context(|| format!("starting sealer {}", self.number))?;
         let pid = child.id().context("the new process has no id")?;
         let undo = Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
@@ -202,6 +205,7 @@ impl Sealer {
             let _lifeline = child.stdin.take();
             Some(timeout(deadline, child.wait()).await.with_context(|| format!("it survived {signal}"))??)
         };
+        self.ports.take([self.client.address(), &self.metrics].into_iter().filter_map(|address| address.parse().ok()));
         self.journal.done(&undo).context("writing the undo journal")?;
         Ok(status)
     }

@@ -196,8 +196,9 @@ async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> any
             Some(Exit { signal: Some(SIGABRT), .. }) if logged_crash_point(&node.last_words()?, point) => return Ok(true),
             Some(exit) => {
                 return Err(NodeUnavailable(format!(
-                    "node {} exited with {exit} instead of aborting at its crash point",
-                    node.id()
+                    "node {} exited with {} instead of aborting at its crash point",
+                    node.id(),
+                    node.describe(exit)
                 ))
                 .into());
             }

@@ -73,7 +73,10 @@ impl Injection<'_> {
             match node.wait_down(POLL_INTERVAL).await {
                 Some(Exit { code: Some(CONFIGURATION), .. }) => return Ok(Ok(())),
                 Some(exit) => {
-                    return Ok(Err(format!("node {id} lost its disk and exited with {exit}, not {CONFIGURATION}")));
+                    return Ok(Err(format!(
+                        "node {id} lost its disk and exited with {}, not {CONFIGURATION}",
+                        node.describe(exit)
+                    )));
                 }
                 None => {}
             }

@@ -189,7 +189,12 @@ impl Injection<'_> {
     /// Waits until the node is not in repair.
     pub(super) async fn wait_repaired(&self, node: &Node) -> anyhow::Result<()> {
         let Some(exit) = self.wait_caught_up(node, 0).await? else { return Ok(()) };
-        bail!(NodeUnavailable(format!("after fault {}: node {} exited with {exit}", self.fault.number, node.id())))
+        bail!(NodeUnavailable(format!(
+            "after fault {}: node {} exited with {}",
+            self.fault.number,
+            node.id(),
+            node.describe(exit)
+        )))
     }
 
     /// Waits until the node has applied `index` and is not in repair. Returns its exit, if it exits

@@ -352,7 +352,8 @@ async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Terminati
     if let Some(exit) = node.wait_down(limits::STOP_DEADLINE).await {
         // The exit code of an external node is unknown.
         let is_disorderly = kind.is_orderly() && node.is_local() && !exit.is_success();
-        let problem = is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {exit}"));
+        let problem =
+            is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {}", node.describe(exit)));
         return Ok(Termination { by_fault: true, problem });
     }
     // It may have exited just now.

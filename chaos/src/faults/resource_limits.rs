@@ -143,7 +143,7 @@ impl Injection<'_> {
             let exit = node.wait_down(limits::KILL_DEADLINE).await.context("the stopped process has no exit status")?;
             if !is_expected(exit) {
                 let (fault, kind, id) = (self.fault.number, self.fault.kind.name(), node.id());
-                problems.push(format!("fault {fault} ({kind}): node {id} exited with {exit}, not {expected}"));
+                problems.push(format!("fault {fault} ({kind}): node {id} exited with {}, not {expected}", node.describe(exit)));
             }
             node.start().await?;
         }

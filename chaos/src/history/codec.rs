@@ -3,6 +3,7 @@
 
 use prost::Message;
 
+use super::accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, get_bytes, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
@@ -152,6 +153,10 @@ record_struct! {
     SerialsSeen { series, first_number, quantity, codes }
     OrderList { states, account, placed, page_size, page_token, after, as_of }
     PaymentList { states, gateway, recorded, page_size, page_token, after, as_of }
+    StockSeen { series, free, face_value_idr, payment_window_ms }
+    SeriesSeen { series, capacity, issued, voided, reserved }
+    StampSeen { order, series, number, code, document, reference, stamped_at_ms, files }
+    EventSeen { kind, time_ms, place, account, order, payment, amount_idr, stamping }
     Period { from_ms, until_ms }
     MachineSync { at_ns, took_ns }
     Footprint { pid, resident_bytes, resident_bytes_max, descriptors, log_bytes, ledger_bytes }
@@ -201,6 +206,24 @@ record_enum! {
         20 RedeemReceipt { order, stamping, account, receipt },
         21 SetRefundPolicy(policy),
         22 Refund { payment, step },
+        23 Document(call),
+        24 Query(query),
+        25 RotateSerialKey { from, to },
+    }
+    DocumentCall {
+        1 StampFromAccount { account, document, reference }, 2 StampDocument { order, document, reference },
+        3 RecordSeal { code, document, file },
+    }
+    Query {
+        1 GetBalance { account, consistency }, 2 GetStock { consistency },
+        3 ListAccountOrders { account, states, page_size, page_token, after },
+        4 ListAccountStamps { account, document, reference, page_size, page_token, after },
+        5 CheckStamp { code, document, order }, 6 GetStampQr { code }, 7 ListEvents { start_time_ms, page_size },
+        8 ListSeries, 9 GetRefundPolicy, 10 ListRefunds { page_size },
+    }
+    Report {
+        1 Balance { unused, series }, 2 Stock { series }, 3 Stamps { stamps, next_page_token }, 4 Qr { url, is_png },
+        5 Events { events, has_more }, 6 Series { series }, 7 RefundPolicy { policy }, 8 Refunds { refunds, next_page_token },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },
@@ -209,14 +232,15 @@ record_enum! {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled, 5 Voided { refund_idr },
         6 Stamped { series, number, code }, 7 RefundSettled, 8 PolicySet, 9 Noticed { outcome },
         10 Reversed(reversed), 11 ReversalNoticed(effect), 12 Corrected(correction), 13 Redeemed { order, code },
-        14 StepTaken, 15 Claimed { amount_idr }, 16 TransferFailed(failed),
+        14 StepTaken, 15 Claimed { amount_idr }, 16 TransferFailed(failed), 17 StampUsed { order, series, number, code },
+        18 SealRecorded,
     }
     ReadAnswer {
         1 Absent, 2 Order(order), 3 Payment(payment), 4 SerialForged, 5 SerialUnknown, 6 SerialIssued { order, issued_at_ms },
         7 SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches }, 8 SerialVoided { order, issued_at_ms, voided_at_ms },
         9 Policy(policy), 10 RefundsDue { refunds, next_page_token },
         11 Orders { orders, next_page_token }, 12 Payments { payments, next_page_token }, 13 SerialInGap,
-        14 SerialUnconfirmed { order, issued_at_ms },
+        14 SerialUnconfirmed { order, issued_at_ms }, 15 Report(report),
     }
     OrderState { 1 AwaitingPayment, 2 Issued, 3 Cancelled, 4 Expired, 5 Voided }
     PaymentOutcome { 1 Applied, 2 OrderUnknown, 3 OrderCancelled, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 OrderVoided }

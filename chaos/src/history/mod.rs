@@ -5,6 +5,7 @@
 //! never treats it as the end. A history without its [`Phase::End`] mark belongs to an unfinished
 //! run, which can never pass.
 
+pub(crate) mod accounts;
 pub mod active_faults;
 mod books;
 pub mod cluster;
@@ -15,7 +16,6 @@ pub mod folder;
 pub mod lists;
 mod live;
 pub mod observed;
-mod payment_id;
 pub mod payments;
 pub mod reader;
 pub mod record;
@@ -25,6 +25,7 @@ mod values;
 pub mod wire;
 pub mod writer;
 
+pub(crate) use accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
 pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
@@ -35,7 +36,6 @@ pub use observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,
 };
-pub use payment_id::PaymentId;
 pub use payments::{
     CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, withdrawn_idr,
 };
@@ -46,7 +46,7 @@ pub use record::{
 };
 pub(crate) use refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed, undone_reversals};
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
-pub use values::{order_id, order_text, series_code, series_text};
+pub use values::{PaymentId, order_id, order_text, series_code, series_text};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};
 
 #[doc(hidden)]

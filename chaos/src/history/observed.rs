@@ -1,8 +1,8 @@
 //! Ledger records exactly as responses and scans showed them.
 
-use super::payment_id::PaymentId;
 use super::payments::ReversalSeen;
 use super::refunds::{FailureSeen, PartSeen, PayoutSeen};
+use super::values::PaymentId;
 pub use super::values::PaymentOutcome;
 use super::values::{OrderId, PaymentName, Place, SeriesCode, Text};
 

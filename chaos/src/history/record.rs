@@ -4,6 +4,7 @@
 //! [`Outcome::Unknown`], never a failure. Times are nanoseconds since the start of the run, on the
 //! tool's single monotonic clock.
 
+use super::accounts::{DocumentCall, Query, Report};
 pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
@@ -222,35 +223,29 @@ pub enum Request {
     },
     ListOrders(Box<OrderList>),
     ListPayments(Box<PaymentList>),
+    Document(Box<DocumentCall>),
+    Query(Box<Query>),
+    /// The check values of two keys. Only `to` is sent, and the node names the key in force.
+    RotateSerialKey {
+        from: Text,
+        to: Text,
+    },
 }
 
 impl Request {
     #[must_use]
     pub const fn is_write(&self) -> bool {
-        match self {
-            Self::OpenSeries { .. }
-            | Self::OpenSeriesWithFloor { .. }
-            | Self::PlaceOrder { .. }
-            | Self::RecordPayment { .. }
-            | Self::ReversePayment { .. }
-            | Self::CorrectEntry { .. }
-            | Self::VoidForSellerFault { .. }
-            | Self::CancelOrder { .. }
-            | Self::VoidOrder { .. }
-            | Self::StampDocument { .. }
-            | Self::SettleRefund { .. }
-            | Self::RedeemReceipt { .. }
-            | Self::SetRefundPolicy(_)
-            | Self::Refund { .. }
-            | Self::SetPolicy { .. } => true,
+        !matches!(
+            self,
             Self::GetOrder { .. }
-            | Self::GetPayment { .. }
-            | Self::VerifySerial { .. }
-            | Self::GetPolicy
-            | Self::ListRefundsDue { .. }
-            | Self::ListOrders(_)
-            | Self::ListPayments(_) => false,
-        }
+                | Self::GetPayment { .. }
+                | Self::VerifySerial { .. }
+                | Self::GetPolicy
+                | Self::ListRefundsDue { .. }
+                | Self::ListOrders(_)
+                | Self::ListPayments(_)
+                | Self::Query(_)
+        )
     }
 
     pub(crate) fn refund_step(payment: &PaymentName, step: RefundStep) -> Self {
@@ -278,6 +273,7 @@ impl Request {
         match self {
             Self::ListOrders(list) => list.as_of.is_none(),
             Self::ListPayments(list) => list.as_of.is_none(),
+            Self::Query(query) => !query.is_stale(),
             Self::GetOrder { consistency, .. }
             | Self::GetPayment { consistency, .. }
             | Self::VerifySerial { consistency, .. } => matches!(consistency, Consistency::Linearizable),
@@ -363,6 +359,14 @@ pub enum WriteAnswer {
         amount_idr: i64,
     },
     TransferFailed(Box<TransferFailed>),
+    /// The response to a [`DocumentCall`] that stamps.
+    StampUsed {
+        order: OrderId,
+        series: SeriesCode,
+        number: u64,
+        code: Text,
+    },
+    SealRecorded,
 }
 
 impl WriteAnswer {
@@ -428,4 +432,5 @@ pub enum ReadAnswer {
         payments: Vec<PaymentSeen>,
         next_page_token: Text,
     },
+    Report(Box<Report>),
 }

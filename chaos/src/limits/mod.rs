@@ -1,5 +1,6 @@
 //! Limits, timeouts and intervals of the drill tool, with the reasons for their values.
 
+mod calls;
 mod live;
 mod portals;
 
@@ -7,6 +8,7 @@ use std::time::Duration;
 
 use crate::util::share::Share;
 
+pub(crate) use calls::*;
 pub(crate) use live::*;
 pub(crate) use portals::*;
 

@@ -1,9 +1,11 @@
-//! Model rules for issued orders: stamping documents, voiding orders and settling refunds.
+//! Model rules for issued orders: stamping documents, voiding orders and settling refunds; and for
+//! the policies and the serial key, which govern those.
 
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
 use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr};
+use crate::proto::admin::RefundPolicy;
 
 impl Ledger {
     /// The policy in force, and its version.
@@ -212,6 +214,25 @@ impl Ledger {
         refund.returned_idr += amount_idr;
         self.totals.refund_due_idr -= amount_idr;
         self.totals.refunded_idr += amount_idr;
+    }
+
+    pub(crate) const fn refund_policy(&self) -> RefundPolicy {
+        self.payouts.policy
+    }
+
+    /// No drill opens a series after a rotation, so only the rotations themselves depend on it.
+    pub(super) fn rotate_serial_key(&mut self, place: Place, from: &Text, to: &Text) -> Reply {
+        if let Some((.., first)) = self.key_rotations.iter().find(|(old, new, _)| (old, new) == (from, to)) {
+            return replay(*first, Answer::StepTaken);
+        }
+        if from == to || self.key_rotations.iter().any(|(old, new, _)| old == to || new == to) {
+            return refused(place, "SERIAL_KEY_REUSED", vec![]);
+        }
+        if self.key_rotations.last().is_some_and(|(_, current, _)| current != from) {
+            return refused(place, "OTHER_SERIAL_KEY", vec![]);
+        }
+        self.key_rotations.push((from.clone(), to.clone(), place));
+        executed(place, Answer::StepTaken)
     }
 
     pub(super) fn set_policy(&mut self, place: Place, version: u32, percent: u32, window_ms: i64) -> Reply {

@@ -1,8 +1,8 @@
 //! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
 use crate::history::{
-    Digest, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, ReversalEffect,
-    WriteAnswer, Written,
+    Digest, DocumentCall, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request,
+    ReversalEffect, WriteAnswer, Written,
 };
 use crate::model::{Answer, DocumentCommand, LoggedCommand, order_text, series_text};
 
@@ -53,6 +53,17 @@ pub(crate) fn request(request: &Request) -> String {
         Request::ListRefundsDue { page_size, .. } => format!("list refunds due, {page_size} a page"),
         Request::ListOrders(list) => list_orders(list),
         Request::ListPayments(list) => list_payments(list),
+        Request::RotateSerialKey { from, to } => format!("rotate the serial key from {from} to {to}"),
+        Request::Query(query) => format!("{query:?}"),
+        Request::Document(call) => match (**call).clone() {
+            DocumentCall::StampFromAccount { account, document, reference } => {
+                document_command(&DocumentCommand::FromAccount { account, document, reference })
+            }
+            DocumentCall::StampDocument { order, document, reference } => {
+                document_command(&DocumentCommand::FromOrder { order, document, reference })
+            }
+            DocumentCall::RecordSeal { code, file, .. } => format!("record file {} as a seal of {code}", digest(&file)),
+        },
     }
 }
 
@@ -156,6 +167,8 @@ pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
         WriteAnswer::Cancelled => Answer::Cancelled,
         WriteAnswer::Voided { refund_idr } => Answer::Voided { refund_idr },
         WriteAnswer::Stamped { series, number, .. } => Answer::Stamped { series, number },
+        WriteAnswer::StampUsed { order, series, number, .. } => Answer::StampUsed { order, serial: (series, number) },
+        WriteAnswer::SealRecorded => Answer::SealRecorded,
         WriteAnswer::RefundSettled => Answer::RefundSettled,
         WriteAnswer::PolicySet => Answer::PolicySet,
         WriteAnswer::StepTaken => Answer::StepTaken,
@@ -233,5 +246,6 @@ fn read_answer(answer: &ReadAnswer) -> String {
         ReadAnswer::RefundsDue { refunds, .. } => format!("{} refunds due", refunds.len()),
         ReadAnswer::Orders { orders, .. } => format!("{} orders", orders.len()),
         ReadAnswer::Payments { payments, .. } => format!("{} payments", payments.len()),
+        ReadAnswer::Report(report) => format!("{report:?}"),
     }
 }

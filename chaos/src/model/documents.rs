@@ -1,4 +1,4 @@
-//! Model rules for stamps that a sealer asks for: references, accounts, and seals.
+//! Model rules for stamps on documents: references, accounts, and seals.
 //!
 //! An order's stampings are known by their [`wire::stamping_key`], so the other rules and the
 //! checks treat a stamping with a reference as one on a document of its own.
@@ -9,13 +9,14 @@ use super::ledger::{Ledger, Order, Settled};
 use super::recovery::{Serial, Stamping};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
-use crate::history::{Digest, OrderId, Place, Text, wire};
+use crate::history::{Digest, OrderId, Place, Text, series_code, wire};
+use crate::proto::admin::SealedFile;
 use crate::util::hash::Map;
 
 /// Set by the protocol.
 const SEALS_MAX: usize = 8;
 
-/// A command that only a sealer sends in a drill. An empty reference is none.
+/// A stamping with a reference or from an account, or a seal. An empty reference is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
     FromOrder { order: OrderId, document: Digest, reference: Text },
@@ -80,7 +81,8 @@ impl Ledger {
         self.stamping(id, key)
     }
 
-    fn document_of(&self, key: &Digest) -> (Digest, &str) {
+    /// The document and the reference that a stamping's key stands for.
+    pub(crate) fn document_of(&self, key: &Digest) -> (Digest, &str) {
         self.documents.references.get(key).map_or((*key, ""), |(document, reference)| (*document, reference))
     }
 
@@ -129,11 +131,12 @@ impl Ledger {
         self.orders_of(account).filter_map(issue).min().map(|(_, id)| id)
     }
 
-    fn orders_of(&self, account: &Text) -> impl Iterator<Item = (OrderId, &Order)> {
+    /// In the order in which they were placed. Call [`Self::index_accounts`] first.
+    pub(crate) fn orders_of(&self, account: &Text) -> impl Iterator<Item = (OrderId, &Order)> {
         self.documents.accounts.get(account).into_iter().flatten().map(|id| (*id, &self.orders[id]))
     }
 
-    fn index_accounts(&mut self) {
+    pub(crate) fn index_accounts(&mut self) {
         for (id, order) in &self.orders[self.documents.indexed..] {
             self.documents.accounts.entry(order.account.clone()).or_default().push(*id);
         }
@@ -149,6 +152,11 @@ impl Ledger {
             issued.documents.get(usize::try_from(number.checked_sub(issued.first_number)?).ok()?)
         })?;
         Some(self.document_of(key).0)
+    }
+
+    pub(super) fn recorded_seal(&self, seal: &SealedFile) -> Option<Place> {
+        let files = self.documents.seals.get(&(series_code(&seal.series_code)?, seal.number))?;
+        files.iter().find(|(file, _)| *file == *seal.sealed_sha256).map(|(_, recorded)| recorded.place)
     }
 
     fn record_seal(&mut self, place: Place, serial: Serial, document: Digest, file: Digest) -> Reply {

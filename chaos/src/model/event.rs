@@ -96,6 +96,9 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
             void_refund_percent: *void_refund_percent,
             void_window_ms: *void_window_ms,
         }),
+        (Request::RotateSerialKey { from, to }, _) => {
+            Event::SerialKeyRotated(admin::SerialKeyRotation { from_key_check: from.to_string(), to_key_check: to.to_string() })
+        }
         _ => return None,
     })
 }

@@ -42,7 +42,7 @@ impl Series {
         self.issued + self.voided
     }
 
-    pub(super) fn free(&self) -> u64 {
+    pub(crate) fn free(&self) -> u64 {
         self.remaining().saturating_sub(self.reserved)
     }
 }
@@ -178,6 +178,8 @@ pub struct Ledger {
     pub(super) payouts: Payouts,
     pub(super) documents: Documents,
     pub(super) quotas: Quotas,
+    /// The check values of each replaced key and its successor.
+    pub(super) key_rotations: Vec<(Text, Text, Place)>,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
     /// The lowest id in each block of `orders`.
@@ -262,14 +264,16 @@ impl Ledger {
             }
             Request::SetRefundPolicy(policy) => self.set_refund_policy(place, *policy),
             Request::Refund { payment, step } => self.take_refund_step(place, payment, step),
-            Request::RedeemReceipt { .. } => unreachable!("the log holds what a receipt states"),
+            Request::RotateSerialKey { from, to } => self.rotate_serial_key(place, from, to),
+            Request::RedeemReceipt { .. } | Request::Document(_) => unreachable!("the log has other commands for these"),
             Request::GetOrder { .. }
             | Request::GetPayment { .. }
             | Request::VerifySerial { .. }
             | Request::GetPolicy
             | Request::ListRefundsDue { .. }
             | Request::ListOrders(_)
-            | Request::ListPayments(_) => unreachable!("the log holds only writes"),
+            | Request::ListPayments(_)
+            | Request::Query(_) => unreachable!("the log holds only writes"),
         }
     }
 

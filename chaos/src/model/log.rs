@@ -321,9 +321,10 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::Recovery(recovery) => return Some(LoggedCommand::Recovery(Box::new(recovery.command?))),
         Command::Refund(refund) => wire::refund_command(refund)?,
         Command::OpenSeries(open) => wire::open_series(&open)?,
-        // No drill rotates the serial key, or shares the real ledger's log with another drill. A
-        // live drill never sees the commands of real customers.
-        Command::RotateSerialKey(_) | Command::Drill(_) => return None,
+        Command::RotateSerialKey(it) => Request::RotateSerialKey { from: it.from_key_check.into(), to: it.to_key_check.into() },
+        // No drill shares the real ledger's log with another. A live drill never sees the commands
+        // of real customers.
+        Command::Drill(_) => return None,
         Command::SetQuota(set) => return Some(LoggedCommand::SetQuota(Box::new(set))),
         Command::Endpoint(_) => return Some(LoggedCommand::Endpoint),
         Command::PlaceOrder(place) => Request::PlaceOrder {

@@ -27,7 +27,8 @@ pub(super) struct BackgroundActors {
 impl BackgroundActors {
     pub(super) fn start(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let policy = scenario.traffic.policy;
+        // A prefill has set it already.
+        let policy = scenario.traffic.policy.filter(|_| scenario.traffic.prefill == 0);
         // The length of a run with a bulk load is not known in advance.
         let delay = if scenario.traffic.bulk.is_some() { scenario.phases.warm_up.get() } else { scenario.traffic_length() / 2 };
         // Refunds of at most half a payment are the ones that a gateway would pay twice.

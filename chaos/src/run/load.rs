@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use futures_util::future::{OptionFuture, join};
+use futures_util::future::{OptionFuture, join3};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -16,7 +16,7 @@ use crate::limits;
 use crate::proto::admin::NodeRole;
 use crate::scenario::Scenario;
 use crate::traffic::bulk::BulkLoad;
-use crate::traffic::documents::DocumentTraffic;
+use crate::traffic::documents::{DocumentTraffic, accounts};
 use crate::traffic::portals::PortalTraffic;
 use crate::traffic::{self, Workload};
 
@@ -45,7 +45,8 @@ impl Load {
         let (market, scenario) = (Arc::clone(market), scenario.clone());
         let with_documents = OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
-            join(traffic::run_arrivals(&market, &scenario, seed, epoch_ms), with_documents).await;
+            let with_accounts = accounts::run_arrivals(&market, &scenario, seed, epoch_ms);
+            join3(traffic::run_arrivals(&market, &scenario, seed, epoch_ms), with_documents, with_accounts).await;
         });
         Self { arrivals, bulk, is_bulk_done, portals: portals.cloned().map(PortalTraffic::run).map(tokio::spawn) }
     }

@@ -17,12 +17,14 @@ use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
-use super::settle::{converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, wait_out_abandoned_calls};
+use super::settle::{
+    converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, rotate_serial_key, wait_out_abandoned_calls,
+};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
 use crate::client::{Client, RestShare};
 use crate::cluster::collect::{self, LogFile};
-use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
+use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
@@ -104,7 +106,7 @@ pub(super) async fn run_phases(
     aftermath.problems.extend(cluster.started_by_others().await);
     progress.enter("stop");
     aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
-    aftermath.problems.extend(cluster.unexpected_exits().iter().map(describe_exit));
+    aftermath.problems.extend(cluster.nodes().iter().flat_map(Node::unexpected_exit_reports));
     aftermath.problems.extend(market.client.oddities());
     aftermath.problems.extend(scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)));
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
@@ -156,7 +158,15 @@ async fn open_market(
         // No outage and no clock fault lets one of these orders expire.
         operator::open_series(&market, &series, limits::PAYMENT_WINDOW_MAX.into()).await?;
     }
+    if rotates_serial_key(scenario, cluster) {
+        // A cluster must open its first series with one key.
+        cluster.nodes().iter().try_for_each(|node| node.add_serial_key(!*seed))?;
+    }
     Ok(market)
+}
+
+fn rotates_serial_key(scenario: &Scenario, cluster: &Cluster) -> bool {
+    scenario.calls.is_some_and(|calls| calls.rotate_serial_key) && cluster.nodes().iter().all(Node::is_local)
 }
 
 /// Returns the traffic for the sealers, if the scenario has any.
@@ -177,10 +187,6 @@ async fn start_sealers(
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
     let (shed, max) = (gauges.shed.load(Ordering::Relaxed), scenario.clients.buyers_in_flight_max);
     (shed > 0).then(|| format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"))
-}
-
-fn describe_exit(unexpected: &UnexpectedExit) -> String {
-    format!("node {} exited unexpectedly: {}", unexpected.node, unexpected.exit)
 }
 
 /// The initial contents of `run.json`.
@@ -344,6 +350,9 @@ impl Phases<'_> {
             aftermath
                 .problems
                 .push(format!("buyers or notifications were still waiting for a response {waited_s} s after the heal"));
+        }
+        if rotates_serial_key(scenario, self.cluster) {
+            aftermath.note(rotate_serial_key(self.market, self.cluster).await);
         }
         // The order matters. Once no node is processing a call, and a fresh write has committed, a
         // call that is absent never took effect.

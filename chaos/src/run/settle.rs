@@ -16,10 +16,10 @@ use crate::cluster::{Cluster, Node};
 use crate::history::cluster::repair::RepairSample;
 use crate::history::{Consistency, EarlierRun, HistoryClosed, LiveFacts, Outcome, Purpose, Request, RunFolder};
 use crate::limits;
+use crate::proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse};
 use crate::scenario::{Clients, Scenario, Share};
-use crate::traffic::Workload;
-use crate::traffic::plan;
 use crate::traffic::retry::RetryableCall;
+use crate::traffic::{Workload, operator, plan};
 
 /// First session id for lookups. Buyers use lower ids, and notifications higher ones.
 const FIRST_SESSION: u32 = 1 << 30;
@@ -95,6 +95,8 @@ fn lookup_for(request: &Request) -> Option<Request> {
         | Request::CorrectEntry { .. }
         | Request::RedeemReceipt { .. }
         | Request::SetRefundPolicy(_)
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
         | Request::Refund { .. } => Some(request.clone()),
         Request::OpenSeries { .. }
         | Request::OpenSeriesWithFloor { .. }
@@ -104,8 +106,24 @@ fn lookup_for(request: &Request) -> Option<Request> {
         | Request::GetPolicy
         | Request::ListRefundsDue { .. }
         | Request::ListOrders(_)
-        | Request::ListPayments(_) => None,
+        | Request::ListPayments(_)
+        | Request::Query(_) => None,
     }
+}
+
+/// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
+/// scans then show whether the open series have kept the first.
+pub(super) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
+    let mut admin = cluster.nodes()[0].admin_api();
+    let keys = tokio::time::timeout(limits::ADMIN_DEADLINE, admin.get_serial_keys(GetSerialKeysRequest {})).await;
+    // A node that has not recovered is for the fresh orders to find.
+    let Ok(Ok(keys)) = keys else { return Ok(()) };
+    let GetSerialKeysResponse { keys, members, .. } = keys.into_inner();
+    let old = &keys.first().context("the ledger has series, but no serial key")?.key_check;
+    let held: Option<Vec<&String>> = members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
+    let Some(new) = held.as_ref().and_then(|held| held.first()) else { return Ok(()) };
+    let rotated = tokio::time::timeout(limits::FINISH_DEADLINE, operator::rotate_serial_key(market, old, new)).await;
+    Ok(rotated.context("the serial key could not be rotated after the heal")??)
 }
 
 /// Places new orders through each node in turn, and pays them. A node must accept its own orders,

@@ -47,6 +47,7 @@ pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub(crate) use refunds::{Mishap, Refunds};
+pub(crate) use traffic::calls::Calls;
 pub(crate) use traffic::merge;
 pub(crate) use traffic::portals::{Flood, Portals, Webhooks};
 pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
@@ -153,6 +154,8 @@ pub struct Scenario {
     pub(crate) documents: Option<Documents>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) portals: Option<Portals>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) calls: Option<Calls>,
     #[serde(default)]
     pub required: Required,
     #[serde(default)]

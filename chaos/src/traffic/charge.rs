@@ -8,7 +8,8 @@ use rand_chacha::ChaCha8Rng;
 use super::incidents::Reversal;
 use super::method::Method;
 use crate::client::{Gateway, Transport};
-use crate::history::{OrderId, PaymentDetails, PaymentName, Request};
+use crate::history::payments::SECOND_ID_SUFFIX;
+use crate::history::{Consistency, OrderId, PaymentDetails, PaymentName, Purpose, Request};
 use crate::model::order_text;
 use crate::scenario::Scenario;
 use crate::scenario::arrivals::draw;
@@ -129,6 +130,15 @@ impl Charge {
         Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
+    /// A look-up, a repeat and a conflict, each of which names the payment only by its second id.
+    /// The payment must have been recorded with both.
+    pub(super) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
+        let payment = PaymentName { gateway: self.payment.gateway.clone(), payment_id: self.second_id().into() };
+        let alone = Self { payment: payment.clone(), has_second_id: false, ..self.clone() };
+        let get = Request::GetPayment { payment, consistency: Consistency::Linearizable };
+        [(Purpose::Traffic, get), (Purpose::Duplicate, alone.notice()), (Purpose::Conflict, alone.notice_with_other_body())]
+    }
+
     /// A second charge with the same details.
     pub(super) fn repeated(&self, buyer: u32, nth: u32) -> Self {
         let gateway = if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
@@ -154,7 +164,7 @@ impl Charge {
 }
 
 fn second_id(payment: &PaymentName) -> String {
-    format!("{}-b", payment.payment_id)
+    format!("{}{SECOND_ID_SUFFIX}", payment.payment_id)
 }
 
 /// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order

@@ -182,6 +182,7 @@ impl Clerk {
         let retry = step(RefundStep::Retry(Retry {}));
         if is_contested {
             self.market.insist_twice(retry.clone()).await?;
+            self.market.insist(Purpose::Conflict, step(RefundStep::Abandon(1)), UNARY).await?;
             self.market.insist_twice(rival.clone()).await?;
             self.market.insist(Purpose::Conflict, own.clone(), UNARY).await?;
             self.market.insist_twice(step(RefundStep::Unclaim("rival".into()))).await?;

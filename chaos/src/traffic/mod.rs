@@ -36,8 +36,10 @@ use crate::model::serial_code::SerialCodes;
 use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
 use crate::util::task_group::TaskGroup;
+use prefill::OldRequests;
 use provider::Provider;
 use restore::ClientRecords;
+use retry::RetryBudget;
 
 pub use gauges::Gauges;
 
@@ -55,6 +57,9 @@ pub struct Workload {
     pub(crate) left_unknown: parking_lot::Mutex<Vec<Request>>,
     /// Kept only in a scenario with a disaster.
     pub(crate) records: Option<ClientRecords>,
+    /// Kept only in a scenario with a prefill.
+    old_requests: Option<OldRequests>,
+    retry_budget: RetryBudget,
     buyers: TaskGroup,
     history_closed: AtomicBool,
 }
@@ -73,6 +78,8 @@ impl Workload {
             clients: scenario.clients,
             left_unknown: parking_lot::Mutex::default(),
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
+            old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
+            retry_budget: RetryBudget::default(),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })

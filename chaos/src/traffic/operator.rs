@@ -1,4 +1,4 @@
-//! The operator's calls: opening the series, and setting a policy in the middle of the run.
+//! The operator's calls: opening the series, setting a policy, and rotating the serial key.
 
 use anyhow::{Context, bail};
 
@@ -6,6 +6,7 @@ use crate::client::Transport;
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::scenario::{Policy, Series, Span};
 use crate::traffic::Workload;
+use crate::traffic::incidents::UNARY;
 use crate::traffic::retry::RetryableCall;
 
 /// The operator's session. Those of buyers start at 1.
@@ -44,6 +45,14 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
     send(market, Purpose::Duplicate, set(1, percent)).await?;
     send(market, Purpose::Conflict, set(1, other_percent)).await?;
     send(market, Purpose::Traffic, Request::GetPolicy).await.map(drop)
+}
+
+/// Rotates the serial key and repeats that, and tries to return to the `old` key.
+pub(crate) async fn rotate_serial_key(market: &Workload, old: &str, new: &str) -> Result<(), HistoryClosed> {
+    for (purpose, from, to) in [(Purpose::Traffic, old, new), (Purpose::Duplicate, old, new), (Purpose::Conflict, new, old)] {
+        market.insist(purpose, Request::RotateSerialKey { from: from.into(), to: to.into() }, UNARY).await?;
+    }
+    Ok(())
 }
 
 pub(super) async fn send(market: &Workload, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {

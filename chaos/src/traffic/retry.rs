@@ -1,7 +1,12 @@
 //! Retries with backoff: a request is sent to each node in turn until its outcome is known.
+//!
+//! A call that timed out may still be waiting in a node, so its retry adds to the load that delayed
+//! it. The [`RetryBudget`] keeps such retries from sustaining an overload.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+
+use tokio::sync::Semaphore;
 
 use super::Workload;
 use super::restore::ClientRecords;
@@ -127,6 +132,22 @@ pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
     if purpose == Purpose::Traffic { Purpose::Retry } else { purpose }
 }
 
+/// Limits the concurrent retries of requests whose outcome is unknown. Payments have a limit of
+/// their own, so that none waits behind orders.
+pub(super) struct RetryBudget([Semaphore; 2]);
+
+impl Default for RetryBudget {
+    fn default() -> Self {
+        Self([limits::RETRIES_IN_FLIGHT_MAX; 2].map(Semaphore::new))
+    }
+}
+
+impl RetryBudget {
+    fn of(&self, request: &Request) -> &Semaphore {
+        &self.0[usize::from(matches!(request, Request::RecordPayment { .. }))]
+    }
+}
+
 /// A request between its first attempt and its outcome. If it is dropped while its effect is
 /// unknown, because its sender gave up or was cancelled, it is queued for a look-up after the heal.
 pub(crate) struct PendingRequest<'a> {
@@ -147,6 +168,8 @@ impl<'a> PendingRequest<'a> {
 
     /// Sends one attempt, through REST if the seed says so, and records whether its outcome is unknown.
     pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
+        let _permit = if self.is_unknown { self.market.retry_budget.of(&call.request).acquire().await.ok() } else { None };
+        let (purpose, way) = (call.purpose, call.way);
         let call = Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
         self.attempts += 1;
         self.in_flight = true;
@@ -155,6 +178,11 @@ impl<'a> PendingRequest<'a> {
         if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &self.request, &answer)
         {
             records.note_response(request, outcome, self.market.client.receipts.of(outcome));
+        }
+        if let (Some(old), Some(request), Ok(CallResult::Sent(_, outcome))) =
+            (&self.market.old_requests, &self.request, &answer)
+        {
+            old.note(purpose, request, way, outcome);
         }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
@@ -315,6 +343,24 @@ mod tests {
         drop(silent);
         let Recorded { outcomes, .. } = recorded.read(market).await;
         assert!(matches!(outcomes[..], [Outcome::Unknown { .. }]), "{outcomes:?}");
+    }
+
+    #[tokio::test]
+    async fn retry_after_a_timeout_waits_for_the_budget() {
+        // Accepts connections and never responds.
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let attempt = Span::from_millis(5);
+        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| it.attempt_deadline = attempt);
+        let budget = market.retry_budget.of(&cancel_call(1).request);
+        let all = budget.try_acquire_many(u32::try_from(limits::RETRIES_IN_FLIGHT_MAX).unwrap()).unwrap();
+        let mut sending = Box::pin(market.until_known(cancel_call(1)));
+        assert!(tokio::time::timeout(Duration::from_millis(200), &mut sending).await.is_err());
+        assert_eq!(market.client.recorder().ops_so_far(), 1, "only the first attempt is free");
+        drop(all);
+        while market.client.recorder().ops_so_far() < 2 {
+            assert!(futures_util::poll!(&mut sending).is_pending());
+            tokio::task::yield_now().await;
+        }
     }
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {

@@ -7,6 +7,7 @@ use stampede_chaos::history::RunFolder;
 use stampede_chaos::scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
+use crate::support::coverage::assert_covers;
 use crate::support::shared;
 
 /// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
@@ -21,6 +22,7 @@ fn rehearse(name: &str, changes: &str) -> Value {
     let scenario = base().with(&built_in.to_string()).with(traffic).with(shares).with("disaster.at = '1s'").with(changes);
     // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
     let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
+    assert_covers(name, &run);
     serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap()).unwrap()
 }
 

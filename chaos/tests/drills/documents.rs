@@ -9,6 +9,7 @@ use serde_json::Value;
 use stampede_chaos::scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
+use crate::support::coverage::assert_covers;
 use crate::support::{TOOL, exclusive, shared};
 
 fn verdict(run: &Path) -> Value {
@@ -32,6 +33,7 @@ fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
     let scenario = ["0s", "1s", "2s", "3s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-sealer", at, "100ms"));
     let scenario = ["4s", "7s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
     let (_folder, run) = run_scenario(&scenario);
+    assert_covers("stamp-documents", &run);
     let documents = verdict(&run)["documents"].clone();
     let count = |name: &str| documents["counts"][name].as_u64().unwrap();
     assert!(count("seals") > count("stamps") && count("stamps") > 20 && count("retried") > 0, "{documents}");

@@ -9,6 +9,7 @@ use serde_json::Value;
 use stampede_chaos::scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
+use crate::support::coverage::assert_covers;
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive};
 
@@ -54,6 +55,7 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
     let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault("isolate-leader", "7s", "2s");
     let (_folder, run) = run_scenario(&scenario);
     let refunds = all_paid(&run);
+    assert_covers("refund-rush", &run);
     assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("last refund paid"));
 
     let rechecked = Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
@@ -68,5 +70,6 @@ fn restore_in_the_middle_of_payouts_pays_none_twice() {
     // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
     let (_folder, run) = run_scenario(&shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"));
     let refunds = all_paid(&run);
+    assert_covers("refund-restore", &run);
     assert!(refunds["counts"]["lost_and_looked_up"].as_u64() > Some(0), "{refunds}");
 }

@@ -2,6 +2,7 @@
 //!
 //! `make drills` runs the full scenarios, with several seeds.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -13,6 +14,7 @@ use stampede_chaos::history::{
 use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
 
+use crate::support::coverage::{DEFAULT_DRILL, assert_covers};
 use crate::support::requires::{has_disks, has_groups};
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program, shared, verdict};
@@ -86,25 +88,47 @@ fn kill_during_leadership_transfer_loses_nothing() {
     drill("8s", faults);
 }
 
+/// The buyers and calls of a built-in scenario, with light traffic in which nothing is rare.
+fn with_calls_of(name: &str) -> ScenarioBuilder {
+    let built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
+    let mut scenario = base().with(&format!("[calls]\n{}", built_in["calls"].as_table().unwrap()));
+    for (key, share) in built_in["traffic"]["shares"].as_table().unwrap() {
+        let percent: f64 = share.as_str().unwrap().trim_end_matches('%').parse().unwrap();
+        scenario = scenario.with(&format!("traffic.shares.{key} = '{}%'", if percent > 0.0 { percent.max(15.0) } else { 0.0 }));
+    }
+    scenario.with("traffic = { orders = '60/s', payment_window = '1s' }")
+}
+
 #[test]
-fn prefilled_requests_are_replayed_after_a_restart() {
+fn default_drill_sends_every_method_and_command() {
     let _machine = shared();
-    let faults = "[faults]\nat = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
-    let (_evidence, run) = run_scenario(&base().with("traffic.prefill = 300").phases("1s", "4s", "2s").with(faults));
-    let (mut prefilled, mut retried, mut is_prefill) = (std::collections::BTreeSet::new(), 0, true);
-    for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
-        match record.unwrap() {
-            Record::Phase { .. } => is_prefill = false,
-            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) if is_prefill => {
-                prefilled.insert(payment);
-            }
-            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => {
-                retried += u32::from(prefilled.contains(&payment));
-            }
-            _ => {}
+    let scenario = with_calls_of(DEFAULT_DRILL).phases("3s", "2s", "4s").required_fault("kill-all", "100ms", "100ms");
+    let (_evidence, run) = run_scenario(&scenario);
+    assert_covers(DEFAULT_DRILL, &run);
+}
+
+#[test]
+fn every_kind_of_old_request_is_repeated() {
+    let _machine = shared();
+    let faults =
+        "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
+    let (_evidence, run) = run_scenario(&with_calls_of("old-data").with(faults).phases("1s", "4s", "2s"));
+    let (mut old, mut repeated, mut is_prefill) = (BTreeSet::new(), BTreeSet::new(), true);
+    for record in history(&run) {
+        let Record::Invoke(Invoke { request, .. }) = &record else {
+            is_prefill &= !matches!(record, Record::Phase { .. });
+            continue;
+        };
+        let json = serde_json::to_value(request).unwrap();
+        if is_prefill {
+            old.insert(json.to_string());
+        } else if old.contains(&json.to_string()) {
+            repeated.extend([&json["call"], &json["step"], &json].map(|it| it["type"].as_str().unwrap_or_default().to_owned()));
         }
     }
-    assert!(prefilled.len() == 300 && retried > 0, "{} prefilled, {retried} retried", prefilled.len());
+    let kinds = "open_series set_policy place_order record_payment cancel_order void_order stamp_document stamp_from_account \
+                 record_seal redeem_receipt settle_refund reverse_payment correct_entry void_for_seller_fault fail_transfer";
+    assert_eq!(kinds.split(' ').find(|kind| !repeated.contains(*kind)), None);
 }
 
 #[test]
@@ -147,6 +171,7 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     };
     assert!(history(&run).skip_while(|record| !is_effect(record)).any(is_arrival), "the load ended before the rotation");
     assert!(was_refused(&run, "APPROVAL_REQUIRED"), "no entry needed the second clerk");
+    assert_covers("certificate-rotation", &run);
 
     let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
     assert_eq!(with_keys.status.code(), Some(1), "{with_keys:?}");
@@ -323,6 +348,7 @@ fn portals_get_their_events_through_leader_kills() {
     // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
     let scenario = ["500ms", "3s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
     let (_folder, run) = run_scenario(&scenario);
+    assert_covers("portal-webhooks", &run);
     let results = portal_results(&run);
     let delivered: Vec<&String> = results["delivery_ms"].as_object().unwrap().keys().collect();
     assert_eq!(delivered, ["portal-1", "portal-2", "portal-3", "portal-4"], "{results}");

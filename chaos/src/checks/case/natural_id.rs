@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 
 use crate::checks::evidence::Op;
-use crate::history::{Digest, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode, Text};
+use crate::history::{Digest, DocumentCall, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode, Text};
 use crate::util::hash::Map;
 
 /// The id that makes a write idempotent.
@@ -22,6 +22,10 @@ pub enum NaturalId<'a> {
     SellerVoid(OrderId),
     RefundPolicy(u32),
     RefundStep(&'a PaymentName, &'a RefundStep),
+    /// The whole call. V11 checks a reference that is used again with another document.
+    Document(&'a DocumentCall),
+    /// The new key.
+    KeyRotation(&'a Text),
     /// A wrong payment, whose correction frees its id for the true one.
     WrongPayment(&'a PaymentName),
     /// Likewise for a settlement.
@@ -47,7 +51,10 @@ impl<'a> NaturalId<'a> {
             Request::SetPolicy { version, .. } => Some(Self::Policy(*version)),
             Request::SetRefundPolicy(policy) => Some(Self::RefundPolicy(policy.version)),
             Request::Refund { payment, step } => (!step.is_of_leader()).then_some(Self::RefundStep(payment, step)),
+            Request::Document(call) => Some(Self::Document(call)),
+            Request::RotateSerialKey { to, .. } => Some(Self::KeyRotation(to)),
             Request::RedeemReceipt { .. }
+            | Request::Query(_)
             | Request::GetOrder { .. }
             | Request::GetPayment { .. }
             | Request::VerifySerial { .. }

@@ -81,7 +81,7 @@ fn check_positions(case: &Case, finding: &mut Finding) {
             if first {
                 firsts.push((place, op.id()));
             }
-            match case.lot.at(place).or_else(|| case.lot.execution(place, &op.invoke.request).filter(|_| !first)) {
+            match case.lot.named_by(place, &op.invoke.request, !first) {
                 None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!(
                         "the response to \"{}\" names position {place}, which holds another command",
@@ -127,9 +127,10 @@ fn check_positions(case: &Case, finding: &mut Finding) {
     }
 }
 
-/// Every read reports its log index. Only a forged code is recognised without reading the ledger.
+/// Every read reports its log index, if its response has one. Only a forged code is recognised
+/// without reading the ledger.
 fn reads_report_their_index(case: &Case, finding: &mut Finding) {
-    for op in &case.lot.ops {
+    for op in case.lot.ops.iter().filter(|op| !matches!(&op.invoke.request, Request::Query(it) if !it.has_read_index())) {
         for answer in &op.answers {
             if let Outcome::Read(read) = &answer.outcome
                 && read.read_index.is_none()

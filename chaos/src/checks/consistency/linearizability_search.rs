@@ -14,6 +14,7 @@ use crate::util::hash::{Map, Set};
 use crate::checks::case::revocations;
 use crate::checks::evidence::Op;
 use crate::checks::{Case, Finding};
+use crate::history::wire::uploads::ACCOUNT_MARK;
 use crate::history::{
     Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose, ReadAnswer, Request, WriteAnswer,
 };
@@ -104,8 +105,21 @@ fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let revocations = revocations(ops);
     let of_orders = || ops.iter().filter_map(|op| Some((order_of(&op.invoke.request)?, op))).chain(revocations.iter().copied());
     let in_sample = |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
-    let wanted: Set<OrderId> =
+    let of_account = |op: &Op| match &op.invoke.request {
+        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_MARK) => Some(*order),
+        _ => None,
+    };
+    let of_accounts: Set<OrderId> = ops.iter().filter_map(of_account).collect();
+    let mut wanted: Set<OrderId> =
         of_orders().filter(|(order, op)| in_sample(*order) || op.known().is_none()).map(|(order, _)| order).collect();
+    // Orders that an account stamps from are not independent of each other.
+    for op in ops {
+        if let Request::GetOrder { order, .. } | Request::StampDocument { order, .. } = &op.invoke.request
+            && of_accounts.contains(order)
+        {
+            wanted.remove(order);
+        }
+    }
     let mut by_order: Map<OrderId, Vec<&Op>> = Map::default();
     for (order, op) in of_orders().filter(|(order, _)| wanted.contains(order)) {
         by_order.entry(order).or_default().push(op);

@@ -14,7 +14,7 @@ use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::wire::uploads::ACCOUNT_MARK;
-use crate::history::{Invoke, Outcome, Place, Purpose, RefundStep, Request};
+use crate::history::{DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request};
 use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, describe};
 
 /// The refusal reason for a notification that its gateway did not sign.
@@ -56,7 +56,9 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         // A notification of a refund also describes its charge, which a restore may have lost.
         let is_described = matches!(request, Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment))
             && evidence.loss.as_ref().is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
-        if is_described || (same().next().is_none() && (is_of_paying_provider(case, request) || is_of_sealer(case, request))) {
+        let has_no_call = same().next().is_none();
+        let is_checked_elsewhere = (has_no_call || case.lot.derived.contains(&place)) && is_of_document_buyer(case, request);
+        if is_described || is_checked_elsewhere || (has_no_call && is_of_paying_provider(case, request)) {
             continue;
         }
         // A command at or below an index that some response reported was sent before that response,
@@ -90,9 +92,9 @@ fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
     }
 }
 
-/// Whether the command stamps with the order of a buyer who sends its documents to a sealer. The
-/// history has no calls for these, and V31 looks for the cause of their effects.
-fn is_of_sealer(case: &Case, request: &Request) -> bool {
+/// Whether the command stamps with the order of a buyer who has documents. V31 looks for the cause
+/// of a sealer's stamping, and the first shard has the tool's own calls.
+fn is_of_document_buyer(case: &Case, request: &Request) -> bool {
     let Request::StampDocument { order, .. } = request else { return false };
     let mut placings = case.groups.get(&NaturalId::Order(*order)).into_iter().flatten();
     placings.any(|op| matches!(&op.invoke.request, Request::PlaceOrder { account, .. } if account.contains(ACCOUNT_MARK)))
@@ -166,7 +168,9 @@ fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
 fn is_new_work(invoke: &Invoke) -> bool {
     match invoke.request {
         Request::PlaceOrder { .. } => true,
-        Request::CancelOrder { .. } | Request::VoidOrder { .. } | Request::StampDocument { .. } => invoke.batch != 0,
+        Request::CancelOrder { .. } | Request::VoidOrder { .. } | Request::StampDocument { .. } | Request::Document(_) => {
+            invoke.batch != 0
+        }
         _ => false,
     }
 }
@@ -203,6 +207,14 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         Request::StampDocument { .. } => {
             &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED", "NO_REPLACEMENT"]
         }
+        Request::Document(call) => match **call {
+            DocumentCall::StampFromAccount { .. } => &["DOCUMENT_REF_REUSED", "BALANCE_EXHAUSTED"],
+            DocumentCall::StampDocument { .. } => {
+                &["DOCUMENT_REF_REUSED", "ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED"]
+            }
+            DocumentCall::RecordSeal { .. } => &["STAMP_NOT_ON_DOCUMENT", "SEALS_FULL"],
+        },
+        Request::RotateSerialKey { .. } => &["SERIAL_KEY_REUSED", "OTHER_SERIAL_KEY"],
         Request::SettleRefund { .. } => &[
             "RECOVERY_OPEN",
             "REFUND_REUSED",
@@ -223,7 +235,8 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         | Request::GetPolicy
         | Request::ListRefundsDue { .. }
         | Request::ListOrders(_)
-        | Request::ListPayments(_) => &[],
+        | Request::ListPayments(_)
+        | Request::Query(_) => &[],
     }
 }
 

@@ -6,7 +6,7 @@ use crate::util::hash::{Map, Set};
 use crate::checks::case::NaturalId;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
+use crate::history::{DocumentCall, OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
 use crate::util::stats::MS;
 
 /// The record whose lookup reveals the outcome of a call.
@@ -16,6 +16,8 @@ enum Subject<'a> {
     Order([u8; 16]),
     Payment(&'a PaymentName),
     Policy,
+    Document(&'a DocumentCall),
+    SerialKey,
 }
 
 fn subject(request: &Request) -> Option<Subject<'_>> {
@@ -35,9 +37,13 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
         | Request::Refund { payment, .. }
         | Request::GetPayment { payment, .. } => Some(Subject::Payment(payment)),
         Request::SetPolicy { .. } | Request::SetRefundPolicy(_) | Request::GetPolicy => Some(Subject::Policy),
-        Request::VerifySerial { .. } | Request::ListRefundsDue { .. } | Request::ListOrders(_) | Request::ListPayments(_) => {
-            None
-        }
+        Request::Document(call) => Some(Subject::Document(call)),
+        Request::RotateSerialKey { .. } => Some(Subject::SerialKey),
+        Request::VerifySerial { .. }
+        | Request::ListRefundsDue { .. }
+        | Request::ListOrders(_)
+        | Request::ListPayments(_)
+        | Request::Query(_) => None,
     }
 }
 

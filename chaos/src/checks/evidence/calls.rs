@@ -190,9 +190,7 @@ impl<'a> Calls<'a> {
         }
     }
 
-    fn close(&mut self, op: Op) {
-        let shard = self.keys.of_call(&op.invoke.request).or_else(|| self.shard_of_answer(&op)).unwrap_or(0);
-        self.shard_of[op.nth as usize] = u16::try_from(shard).expect("the number of shards is bounded");
+    fn close(&mut self, mut op: Op) {
         if op.invoke.purpose == Purpose::FreshWrite
             && let Some(answer) = op.known().filter(|answer| is_acknowledged(&answer.outcome))
         {
@@ -213,6 +211,9 @@ impl<'a> Calls<'a> {
                 _ => {}
             }
         }
+        op.invoke.request.use_first_id();
+        let shard = self.keys.of_call(&op.invoke.request).or_else(|| self.shard_of_answer(&op)).unwrap_or(0);
+        self.shard_of[op.nth as usize] = u16::try_from(shard).expect("the number of shards is bounded");
         self.sorter.put(shard, &Piece::Call(op));
     }
 

@@ -5,7 +5,7 @@ use std::io;
 use super::call::Op;
 use super::spill::{Scratch, Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, coded_struct};
-use crate::history::{Place, Read, Request};
+use crate::history::{EventSeen, Place, Query, Read, ReadAnswer, Report, Request};
 use crate::proto::v1::PresentState;
 
 /// The log is divided into this many ranges, one per bucket. The last bucket also holds the reads
@@ -27,6 +27,14 @@ coded_struct! {
     ReadAt { index, op, request, read }
 }
 
+/// A response of the event feed, which has no read index.
+pub(crate) struct FeedPage {
+    pub(crate) op: u64,
+    pub(crate) start_time_ms: i64,
+    pub(crate) events: Vec<EventSeen>,
+    pub(crate) has_more: bool,
+}
+
 /// Sorter of reads into buckets by read index.
 pub struct IndexBuckets {
     sorter: Sorter<ReadAt>,
@@ -36,6 +44,7 @@ pub struct IndexBuckets {
     first_index: u64,
     /// Each with the position of the first execution. Only repeats have one, so they fit in memory.
     pub(super) present_states: Vec<(Place, PresentState)>,
+    feed_pages: Vec<FeedPage>,
 }
 
 impl IndexBuckets {
@@ -46,10 +55,21 @@ impl IndexBuckets {
     pub(crate) fn spanning(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
         let buckets = usize::try_from(BUCKETS).expect("few");
         let width = (last_index.saturating_sub(first_index) / BUCKETS + 1).max(WIDTH_MIN);
-        Ok(Self { sorter: Sorter::create(scratch, buckets)?, width, first_index, present_states: Vec::new() })
+        Ok(Self {
+            sorter: Sorter::create(scratch, buckets)?,
+            width,
+            first_index,
+            present_states: Vec::new(),
+            feed_pages: Vec::new(),
+        })
     }
 
     pub(super) fn put(&mut self, op: &Op, read: &Read) {
+        if let (Request::Query(query), ReadAnswer::Report(report)) = (&op.invoke.request, &read.answer)
+            && let (&Query::ListEvents { start_time_ms, .. }, Report::Events { events, has_more }) = (&**query, &**report)
+        {
+            self.feed_pages.push(FeedPage { op: op.id(), start_time_ms, events: events.clone(), has_more: *has_more });
+        }
         let Some(index) = read.read_index else { return };
         self.put_at(&ReadAt { index, op: op.id(), request: op.invoke.request.clone(), read: read.clone() });
     }
@@ -69,6 +89,7 @@ impl IndexBuckets {
             next_bucket: 0,
             sorted: Vec::new(),
             present_states: self.present_states,
+            feed_pages: self.feed_pages,
         })
     }
 }
@@ -82,6 +103,7 @@ pub struct Reads {
     /// The rest of the current bucket, highest index first.
     sorted: Vec<ReadAt>,
     pub(crate) present_states: Vec<(Place, PresentState)>,
+    pub(crate) feed_pages: Vec<FeedPage>,
 }
 
 impl Reads {

@@ -108,7 +108,10 @@ impl ShardKeys {
             | Request::VerifySerial { .. }
             | Request::ListRefundsDue { .. }
             | Request::ListOrders(_)
-            | Request::ListPayments(_) => None,
+            | Request::ListPayments(_)
+            | Request::Document(_)
+            | Request::Query(_)
+            | Request::RotateSerialKey { .. } => None,
         }
     }
 

@@ -11,7 +11,7 @@ use super::spill::{Loaded, Sorted};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use crate::history::{Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text};
 use crate::model::{Answer, Reply};
-use crate::util::hash::Map;
+use crate::util::hash::{Map, Set};
 
 /// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
 /// cache.
@@ -43,6 +43,8 @@ pub enum Piece {
     Expired(OrderId, Expiry),
     /// A command of a recovery, with the receipt that it stands for, if any.
     Recovery(Place, Option<Request>, Reply),
+    /// A stamping with a reference or from an account, as the `StampDocument` that it amounts to.
+    Derived(Command),
 }
 
 /// One order, payment or refund on a page of a list.
@@ -85,7 +87,7 @@ coded_struct! {
 coded_enum! {
     Piece {
         1 Call(op), 2 Late(nth, answer), 3 Listed(listed), 4 Provider(event), 5 Command(command), 6 Expired(order, expiry),
-        7 Recovery(place, receipt, reply),
+        7 Recovery(place, receipt, reply), 8 Derived(command),
     }
     Page { 1 Order(seen), 2 Payment(seen), 3 Refund(seen) }
 }
@@ -147,6 +149,11 @@ pub struct Shard {
     pub commands: Vec<Command>,
     /// The index in `commands` of each log position.
     at: Map<Place, usize>,
+    /// Likewise for the calls about documents: by their own position and `false`, and replays also
+    /// by that of their first execution and `true`.
+    documents: Map<(Place, bool), Vec<usize>>,
+    /// The positions of the commands that are a [`Piece::Derived`].
+    pub(crate) derived: Set<Place>,
     /// The commands that receipts led to, and the ordinary steps that the commands of a recovery
     /// took. Several steps may share a position.
     pub(crate) receipts: Vec<Command>,
@@ -162,12 +169,14 @@ pub struct Shard {
 impl Shard {
     /// Keeps the allocations for the next shard.
     fn clear(&mut self) {
-        let Self { ops, listed, provider, commands, at, receipts, steps, methods, expired, scans } = self;
+        let Self { ops, listed, provider, commands, at, documents, derived, receipts, steps, methods, expired, scans } = self;
         ops.clear();
         listed.clear();
         provider.clear();
         commands.clear();
         at.clear();
+        documents.clear();
+        derived.clear();
         receipts.clear();
         steps.clear();
         methods.clear();
@@ -205,6 +214,10 @@ impl Shard {
                 command.request.take_method();
                 self.commands.push(command);
             }
+            Piece::Derived(command) => {
+                self.derived.insert(command.place);
+                self.commands.push(command);
+            }
             Piece::Expired(order, expiry) => {
                 self.expired.insert(order, expiry);
             }
@@ -222,7 +235,25 @@ impl Shard {
     }
 
     pub(in crate::checks) fn index_commands(&mut self) {
-        self.at.extend(self.commands.iter().enumerate().map(|(at, command)| (command.place, at)));
+        for (at, Command { place, request, reply }) in self.commands.iter().enumerate() {
+            if !matches!(request, Request::Document(_)) {
+                self.at.insert(*place, at);
+                continue;
+            }
+            for key in [(*place, false)].into_iter().chain(reply.replayed.then_some((reply.place, true))) {
+                self.documents.entry(key).or_default().push(at);
+            }
+        }
+    }
+
+    /// The command that a response to `request` stands for, if it names `place`. A call about a
+    /// document may replay another kind of request, so its replay is looked for instead.
+    pub(crate) fn named_by(&self, place: Place, request: &Request, is_replay: bool) -> Option<&Command> {
+        if !matches!(request, Request::Document(_)) {
+            return if is_replay { self.execution(place, request) } else { self.at(place) };
+        }
+        let commands = self.documents.get(&(place, is_replay))?.iter().map(|at| &self.commands[*at]);
+        commands.into_iter().find(|command| command.request == *request)
     }
 
     /// The command at a log position, if it belongs to this shard.

@@ -9,7 +9,7 @@ use crate::checks::evidence::Op;
 use crate::checks::evidence::loss::LostSerials;
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::restore::SpareSale;
-use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SeriesCode, WriteAnswer};
+use crate::history::{CodesSeen, Digest, OrderId, Outcome, Query, ReadAnswer, Report, Request, SeriesCode, WriteAnswer};
 use crate::model::{order_id, order_text, series_code, series_text};
 use crate::util::hash::{Map, Set};
 
@@ -232,6 +232,7 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
     finding.doubt(unasked, "serials may belong to calls that are missing from the history");
     check_stamped_codes(case, &mut finding);
     check_verifications(case, &mut finding);
+    check_qr_images(case, &mut finding);
     finding.inconclusive_if_empty("no serial was ever seen")
 }
 
@@ -246,7 +247,11 @@ fn check_stamped_codes(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
             let Outcome::Written(written) = &answer.outcome else { continue };
-            let WriteAnswer::Stamped { series, number, code } = &written.answer else { continue };
+            let (WriteAnswer::Stamped { series, number, code } | WriteAnswer::StampUsed { series, number, code, .. }) =
+                &written.answer
+            else {
+                continue;
+            };
             finding.checked += 1;
             if case.codes.code(*series, *number) != **code {
                 let index = Some(written.receipt.place.log_index);
@@ -272,6 +277,20 @@ fn check_verifications(case: &Case, finding: &mut Finding) {
                     if genuine { "genuine, but was reported as forged" } else { "forged, but was not reported as forged" };
                 finding.violated(&[op.id()], read.read_index, || format!("code {code} is {what}"));
             }
+        }
+    }
+}
+
+/// A stamp's QR image leads to the page of its own code.
+fn check_qr_images(case: &Case, finding: &mut Finding) {
+    for op in &case.lot.ops {
+        let (Request::Query(query), Some(Outcome::Read(read))) = (&op.invoke.request, op.known().map(|it| &it.outcome)) else {
+            continue;
+        };
+        let (Query::GetStampQr { code }, ReadAnswer::Report(report)) = (&**query, &read.answer) else { continue };
+        finding.checked += 1;
+        if !matches!(&**report, Report::Qr { url, is_png: true } if url.ends_with(&**code)) {
+            finding.violated(&[op.id()], None, || format!("the QR image of code {code} is wrong: {report:?}"));
         }
     }
 }

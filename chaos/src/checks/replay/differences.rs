@@ -121,6 +121,7 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
             | (Answer::Cancelled, WriteAnswer::Cancelled)
             | (Answer::RefundSettled, WriteAnswer::RefundSettled)
             | (Answer::StepTaken | Answer::Claimed { .. }, WriteAnswer::StepTaken)
+            | (Answer::SealRecorded, WriteAnswer::SealRecorded)
             | (Answer::PolicySet, WriteAnswer::PolicySet) => true,
             (Answer::Claimed { amount_idr }, WriteAnswer::Claimed { amount_idr: seen }) => amount_idr == seen,
             (Answer::TransferFailed(failed), WriteAnswer::TransferFailed(seen)) => failed == seen,
@@ -128,6 +129,9 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
             // V3 checks the printed code.
             (Answer::Stamped { series, number }, WriteAnswer::Stamped { series: code, number: seen, .. }) => {
                 (series, number) == (code, seen)
+            }
+            (Answer::StampUsed { order, serial }, &WriteAnswer::StampUsed { order: seen, series, number, .. }) => {
+                (*order, *serial) == (seen, (series, number))
             }
             (
                 Answer::Placed { amount_idr, expires_at_ms },

@@ -5,11 +5,14 @@
 //! same index. The commands and their expected responses are added to the shards.
 
 pub mod differences;
+mod feed;
 pub(super) mod lists;
 mod present;
+mod queries;
 pub(super) mod reads;
 pub(super) mod records;
 mod refund_pages;
+mod sharding;
 mod watch_stream;
 
 use std::collections::BTreeSet;
@@ -17,15 +20,17 @@ use std::io;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use self::feed::FeedCheck;
 use self::present::PresentCheck;
 use self::refund_pages::RefundPages;
+use self::sharding::CommandSorter;
 use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::checks::evidence::reads::ReadAt;
-use crate::checks::evidence::{Command, Evidence, Expiry, Parts, Piece, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
-use crate::history::{LedgerTotals, OrderId, Place, Request, wire};
+use crate::checks::evidence::{Evidence, Expiry, Parts, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
+use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
-use crate::model::{Answer, DocumentCommand, Entry, Ledger, LoggedCommand, Reply, receipt_of};
+use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use crate::util::hash::Map;
 
 /// Entries are passed between threads in batches of this many commands.
@@ -54,7 +59,7 @@ pub struct Replay {
     pub wrong_refund_lists: u64,
     /// The number of reads at an index beyond the exported log.
     pub reads_beyond: u64,
-    /// The comparison of the repeats' present states with the model, which is part of V11.
+    /// The comparison of the repeats' present states and of the feed with the model, for V11.
     pub(crate) present_states: Finding,
     /// The commands that only a restore may write, each with its log index.
     pub restore_commands: Vec<(u64, LoggedCommand)>,
@@ -114,9 +119,11 @@ impl Replay {
         let (replay, (sorted, watched)) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || {
                 let mut watch = WatchCheck::open(events);
+                let has_sealers = !evidence.facts.required_documents.is_empty();
+                let mut sorter = CommandSorter { links, codes, has_sealers, receipts: Map::default() };
                 for executed in taken.into_iter().flatten() {
                     watch.entry(&executed);
-                    add_to_shards(executed, links, &mut commands);
+                    sorter.add(executed, &mut commands);
                 }
                 (commands.finish(), watch.finish(&evidence.log))
             });
@@ -144,24 +151,26 @@ impl Replay {
         let scanned: BTreeSet<u64> = evidence.scans.values().map(|scan| scan.header.applied_index).collect();
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
         let mut present = PresentCheck::new(std::mem::take(&mut reads.present_states));
+        let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages));
         if let Some(live) = evidence.facts.live {
             // A lagging node may serve a stale read from before the run, at an unknown ledger time.
             while let Some(read) = reads.next_below(live.first_index)? {
                 ledger.now_ms = read.read.ledger_time_ms;
-                replay.check_read(&ledger, &read, codes);
+                replay.check_read(&mut ledger, &read, codes);
             }
             ledger.now_ms = live.ledger_time_ms;
         }
         for entry in entries {
             let (log_index, entry) = entry?;
             while let Some(read) = reads.next_below(log_index)? {
-                replay.check_read(&ledger, &read, codes);
+                replay.check_read(&mut ledger, &read, codes);
             }
             let of_restore = entry.commands.iter().filter(|command| command.is_of_restore());
             replay.restore_commands.extend(of_restore.map(|command| (log_index, command.clone())));
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
-            let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
+            let (term, executed) =
+                (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed));
             let expired = expired(&ledger, log_index, &executed);
             present.entry(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -181,13 +190,14 @@ impl Replay {
         handed.flush();
         drop(handed);
         replay.present_states = present.finish();
+        replay.present_states.merge(feed.finish(log.last_index()));
         let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
         while let Some(read) = reads.next_of_all()? {
             if read.index > log.last_index() {
                 replay.reads_beyond += 1;
             } else {
-                replay.check_read(&ledger, &read, codes);
+                replay.check_read(&mut ledger, &read, codes);
             }
         }
         // Freeing millions of records takes a second, so do it in the background.
@@ -200,7 +210,10 @@ impl Replay {
         self.totals.get(&index)
     }
 
-    fn check_read(&mut self, ledger: &Ledger, read: &ReadAt, codes: &SerialCodes) {
+    fn check_read(&mut self, ledger: &mut Ledger, read: &ReadAt, codes: &SerialCodes) {
+        if matches!(read.request, Request::Query(_)) {
+            ledger.index_accounts();
+        }
         self.reads_checked += 1;
         let resumed = self.pages.resume(ledger, read);
         if let Some(fault) = reads::mismatch(ledger, resumed.as_ref().unwrap_or(&read.request), &read.read, codes) {
@@ -214,11 +227,18 @@ fn commands_in(entry: &io::Result<(u64, Entry)>) -> usize {
     entry.as_ref().map_or(0, |(_, entry)| entry.commands.len())
 }
 
-fn execute(ledger: &mut Ledger, log_index: u64, at_ms: i64, commands: Vec<LoggedCommand>) -> Vec<(LoggedCommand, Reply)> {
+fn execute(
+    ledger: &mut Ledger,
+    log_index: u64,
+    at_ms: i64,
+    commands: Vec<LoggedCommand>,
+    feed: &mut FeedCheck,
+) -> Vec<(LoggedCommand, Reply)> {
     ledger.take_time(at_ms);
     let places = (0..).map(|offset| Place { log_index, offset });
     let executed = places.zip(commands).map(|(place, command)| {
         let reply = ledger.apply(place, at_ms, &command);
+        feed.command(ledger, place, &command, &reply);
         (command, reply)
     });
     executed.collect()
@@ -237,62 +257,6 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-/// A node that learns of a payment from its refund records both at once, and may name the second by
-/// the transaction's id. The shards know a payment only by its own name.
-fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
-    for at in 1..commands.len() {
-        if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] = &mut commands[at - 1..=at]
-            && let Request::RecordPayment { payment, details: Some(details), .. } = first
-            && let Request::ReversePayment { payment: named, .. } = second
-            && named.gateway == payment.gateway
-            && details.other_ids.contains(&named.payment_id)
-        {
-            named.clone_from(payment);
-        }
-    }
-}
-
-fn add_to_shards(mut executed: Executed, links: &ShardKeys, shards: &mut Sorter<Piece>) {
-    name_reversals_as_their_payments(&mut executed.commands);
-    links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
-    for (order, expiry) in executed.expired {
-        shards.put(links.of_order(order), &Piece::Expired(order, expiry));
-    }
-    for (offset, (command, reply)) in (0..).zip(executed.commands) {
-        let place = Place { log_index: executed.log_index, offset };
-        match command {
-            LoggedCommand::Client(request) => {
-                shards.put(links.of_request(&request).unwrap_or(0), &Piece::Command(Command { place, request, reply }));
-            }
-            LoggedCommand::Recovery(command) => {
-                let receipt = receipt_of(&command);
-                let step = if let Answer::Recovered { steps, .. } = &reply.answer { steps.first() } else { None };
-                if let Some(shard) = receipt.as_ref().or(step.map(|(request, _)| request)).and_then(|it| links.of_request(it)) {
-                    shards.put(shard, &Piece::Recovery(place, receipt, reply));
-                }
-            }
-            LoggedCommand::Document(command) => {
-                if let Some((order, command)) = as_plain_stamping(place, &command, reply) {
-                    shards.put(links.of_order(order), &Piece::Command(command));
-                }
-            }
-            _ => {}
-        }
-    }
-}
-
-/// The shards know only `StampDocument`, and a stamping by its key.
-fn as_plain_stamping(place: Place, command: &DocumentCommand, reply: Reply) -> Option<(OrderId, Command)> {
-    let (DocumentCommand::FromOrder { document, reference, .. } | DocumentCommand::FromAccount { document, reference, .. }) =
-        command
-    else {
-        return None;
-    };
-    let Answer::StampUsed { order, serial: (series, number) } = reply.answer else { return None };
-    let request = Request::StampDocument { order, document: wire::stamping_key(*document, reference) };
-    Some((order, Command { place, request, reply: Reply { answer: Answer::Stamped { series, number }, ..reply } }))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -300,9 +264,9 @@ mod tests {
     #[test]
     fn join_token_entry_advances_ledger_time_but_blank_entry_does_not() {
         let mut ledger = Ledger::default();
-        assert!(execute(&mut ledger, 7, 1_000, Vec::new()).is_empty());
+        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut FeedCheck::new(Vec::new())).is_empty());
         assert_eq!(ledger.now_ms, 1_000);
-        execute(&mut ledger, 8, 0, Vec::new());
+        execute(&mut ledger, 8, 0, Vec::new(), &mut FeedCheck::new(Vec::new()));
         assert_eq!(ledger.now_ms, 1_000);
     }
 

@@ -20,7 +20,7 @@ enum Subject {
 
 #[derive(Default)]
 struct First {
-    /// `None` for a command of a recovery or a sealer, which no client of the tool sends as such.
+    /// `None` for a command of a recovery or a seal, whose state the tool does not record.
     subject: Option<Subject>,
     is_repeated: bool,
 }
@@ -70,6 +70,9 @@ impl PresentCheck {
 
 impl Subject {
     fn of(command: &LoggedCommand, reply: &Reply) -> Option<Self> {
+        if let Answer::StampUsed { order, serial } = reply.answer {
+            return Some(Self::Order(order, Some(serial)));
+        }
         let LoggedCommand::Client(request) = command else { return None };
         Some(match (request, &reply.answer) {
             (Request::StampDocument { order, .. }, Answer::Stamped { series, number }) => {

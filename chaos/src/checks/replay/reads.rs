@@ -3,7 +3,7 @@
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::differences::{order_difference, policy_difference, whole_refund_difference};
-use super::lists;
+use super::{lists, queries};
 use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request, SeriesCode};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Issued, Ledger, Order, Serial, order_text, series_text};
@@ -28,6 +28,7 @@ pub(crate) fn mismatch(ledger: &Ledger, request: &Request, read: &Read, codes: &
             .or_else(|| lists::orders_mismatch(ledger, list, orders, !next_page_token.is_empty())),
         (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => index_mismatch(list.as_of, read)
             .or_else(|| lists::payments_mismatch(ledger, list, payments, !next_page_token.is_empty())),
+        (Request::Query(query), answer) => queries::mismatch(ledger, query, answer, codes),
         _ => Some("the response is of a different kind than the request".into()),
     };
     fault.or_else(|| time_mismatch(ledger, read))
@@ -74,7 +75,7 @@ fn payment_mismatch(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -
     }
 }
 
-fn serial_mismatch(
+pub(super) fn serial_mismatch(
     ledger: &Ledger,
     serial @ (code, number): Serial,
     document: Option<&Digest>,

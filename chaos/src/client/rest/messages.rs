@@ -94,6 +94,36 @@ pub(super) fn stamped(json: Object) -> Parsed<v1::StampDocumentResponse> {
     })
 }
 
+pub(super) fn stamped_from_account(json: Object) -> Parsed<v1::StampFromAccountResponse> {
+    let v1::StampDocumentResponse { receipt, series_code, number, code, .. } = stamped(json)?;
+    Ok(v1::StampFromAccountResponse {
+        receipt,
+        order_id: json.get("order_id")?,
+        series_code,
+        number,
+        code,
+        ..Default::default()
+    })
+}
+
+pub(super) fn balance(json: Object) -> Parsed<v1::GetBalanceResponse> {
+    let series =
+        json.messages("series", |it| Ok(v1::SeriesBalance { series_code: it.get("series_code")?, unused: it.get("unused")? }))?;
+    Ok(v1::GetBalanceResponse { mark: json.message("mark", mark)?, unused: json.get("unused")?, series })
+}
+
+pub(super) fn stock(json: Object) -> Parsed<v1::GetStockResponse> {
+    let series = json.messages("series", |it| {
+        Ok(v1::SeriesStock {
+            series_code: it.get("series_code")?,
+            free: it.get("free")?,
+            face_value_idr: it.get("face_value_idr")?,
+            payment_window_ms: it.get("payment_window_ms")?,
+        })
+    })?;
+    Ok(v1::GetStockResponse { mark: json.message("mark", mark)?, series })
+}
+
 pub(super) fn order_read(json: Object) -> Parsed<v1::GetOrderResponse> {
     Ok(v1::GetOrderResponse { mark: json.message("mark", mark)?, order: json.message("order", order)?, ..Default::default() })
 }

@@ -85,7 +85,8 @@ impl Rest {
             Ok(response) => {
                 let outcome = response.outcome(request)?;
                 let outcome = receipts.with_state(response.state_of_repeat(&outcome)?, outcome);
-                Ok(if receipts.are_kept() { receipts.keep(&response.recovery_receipt(), outcome) } else { outcome })
+                let is_kept = receipts.are_kept() || matches!(request, Request::Document(_));
+                Ok(if is_kept { receipts.keep(&response.recovery_receipt(), outcome) } else { outcome })
             }
             Err(outcome) => Ok(outcome),
         }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::client::convert;
-use crate::history::{Consistency, Digest, Request, order_text, series_text};
+use crate::history::{Consistency, Digest, DocumentCall, Query, Request, order_text, series_text};
 
 /// Returns the path with its query, and the body of a POST.
 pub(super) fn route(request: &Request) -> (String, Option<Value>) {
@@ -43,6 +43,25 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
             let document = document.map(|digest| format!("&document_sha256={}", hex(&digest))).unwrap_or_default();
             (format!("/v1/stamps/{}{}{document}", escaped(code), query(*consistency)), None)
         }
+        Request::Document(call) => {
+            let (path, document, reference) = match &**call {
+                DocumentCall::StampFromAccount { account, document, reference } => {
+                    (format!("/v1/accounts/{}/stamps", escaped(account)), document, reference)
+                }
+                DocumentCall::StampDocument { order, document, reference } => {
+                    (of_order(*order, "/stamps"), document, reference)
+                }
+                DocumentCall::RecordSeal { .. } => unreachable!("seals go over gRPC"),
+            };
+            (path, Some(json!({ "document_sha256": hex(document), "document_ref": **reference })))
+        }
+        Request::Query(read) => match &**read {
+            Query::GetBalance { account, consistency } => {
+                (format!("/v1/accounts/{}/balance{}", escaped(account), query(*consistency)), None)
+            }
+            Query::GetStock { consistency } => (format!("/v1/stock{}", query(*consistency)), None),
+            other => unreachable!("this read goes over gRPC: {other:?}"),
+        },
         other => unreachable!("only calls of the public API go through REST: {other:?}"),
     }
 }

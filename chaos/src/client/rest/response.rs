@@ -12,8 +12,8 @@ use serde_json::Value;
 use super::JSON;
 use super::messages::{self, Object};
 use crate::client::classify::outcome_of_error;
-use crate::client::convert;
-use crate::history::{Outcome, Request};
+use crate::client::{accounts, convert};
+use crate::history::{DocumentCall, Outcome, Query, Request};
 use crate::proto::v1::PresentState;
 
 const PROBLEM_JSON: &str = "application/problem+json";
@@ -108,6 +108,14 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
         Request::GetOrder { .. } => convert::order_read(messages::order_read(json)?),
         Request::GetPayment { .. } => convert::payment_read(messages::payment_read(json)?),
         Request::VerifySerial { .. } => convert::serial_read(messages::serial_read(json)?),
+        Request::Document(call) => accounts::stamp_used(match **call {
+            DocumentCall::StampDocument { order, .. } => accounts::with_order(order, messages::stamped(json)?),
+            _ => messages::stamped_from_account(json)?,
+        }),
+        Request::Query(query) if matches!(**query, Query::GetBalance { .. }) => {
+            accounts::balance_read(messages::balance(json)?)
+        }
+        Request::Query(_) => accounts::stock_read(messages::stock(json)?),
         other => unreachable!("only calls of the public API go through REST: {other:?}"),
     };
     // A success is unknown only if it lacks a message that it must have.

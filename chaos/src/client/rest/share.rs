@@ -4,7 +4,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
 use crate::client::{Call, Transport};
-use crate::history::Request;
+use crate::history::{DocumentCall, Query, Request};
 use crate::scenario::Share;
 use crate::scenario::arrivals::draw;
 
@@ -31,7 +31,7 @@ impl RestShare {
 }
 
 /// The kind of a call, and a number for its caller that timing does not affect. `None` for a call
-/// to the admin port, which has no REST form.
+/// that the tool sends only over gRPC.
 fn identity(call: &Call) -> Option<(u8, u64)> {
     let kind = match &call.request {
         // The provider numbers its sessions as they start. The end of an order id is from the seed.
@@ -43,6 +43,8 @@ fn identity(call: &Call) -> Option<(u8, u64)> {
         Request::GetOrder { .. } => 5,
         Request::GetPayment { .. } => 6,
         Request::VerifySerial { .. } => 7,
+        Request::Document(call) if !matches!(**call, DocumentCall::RecordSeal { .. }) => 8,
+        Request::Query(query) if matches!(**query, Query::GetBalance { .. } | Query::GetStock { .. }) => 9,
         _ => return None,
     };
     Some((kind, call.session.into()))

@@ -241,6 +241,14 @@ impl Node {
         self.write_settings(&settings)
     }
 
+    /// Gives the node a second serial key from its next start on.
+    pub(crate) fn add_serial_key(&self, seed: u64) -> anyhow::Result<()> {
+        let path = self.local()?.files.directory.join("serial-2.key");
+        std::fs::write(&path, super::config::serial_key(seed)).with_context(|| format!("writing {}", path.display()))?;
+        let path = path.display().to_string();
+        self.reconfigure(&toml::toml! { serials.more_key_files = [path] })
+    }
+
     fn write_settings(&self, settings: &Table) -> anyhow::Result<()> {
         let path = &self.local()?.files.config;
         std::fs::write(path, toml::to_string_pretty(settings)?).with_context(|| format!("writing {}", path.display()))

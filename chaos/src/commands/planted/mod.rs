@@ -31,7 +31,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 22;
+pub const CLEAN_RUNS: u64 = 23;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -46,8 +46,11 @@ pub struct PlantedBug {
 /// The invariants that a fork violates.
 const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.id()];
 
+/// The invariants that a forgotten request violates.
+const REPEATS: &[&str] = &[Idempotence.id(), Linearizability.id()];
+
 /// The bugs that a drill can find. The simulation and the storage tests find the others.
-pub const PLANTED_BUGS: [PlantedBug; 41] = [
+pub const PLANTED_BUGS: [PlantedBug; 45] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -149,12 +152,7 @@ pub const PLANTED_BUGS: [PlantedBug; 41] = [
         breaks: &[Recovery.id()],
     },
     PlantedBug { number: 17, what: "restores without the serial rule", scenario: "lose-majority", breaks: &[Restore.id()] },
-    PlantedBug {
-        number: 18,
-        what: "forgets a payment that has left the write buffer",
-        scenario: "old-data",
-        breaks: &[Idempotence.id(), Linearizability.id()],
-    },
+    PlantedBug { number: 18, what: "forgets a payment that has left the write buffer", scenario: "old-data", breaks: REPEATS },
     PlantedBug { number: 19, what: "ignores a lost tail of its log", scenario: "lost-tail", breaks: LOSES_WRITES },
     PlantedBug { number: 20, what: "votes while it waits for its repair", scenario: "lost-tail", breaks: LOSES_WRITES },
     PlantedBug { number: 24, what: "ends a repair's wait with only a majority", scenario: "lost-tail", breaks: LOSES_WRITES },
@@ -233,11 +231,25 @@ pub const PLANTED_BUGS: [PlantedBug; 41] = [
         scenario: "portal-webhooks",
         breaks: &[PortalEvents.id()],
     },
+    PlantedBug { number: 51, what: "forgets a stamping that has left the write buffer", scenario: "old-data", breaks: REPEATS },
+    PlantedBug {
+        number: 52,
+        what: "forgets a settlement that has left the write buffer",
+        scenario: "old-data",
+        breaks: REPEATS,
+    },
+    PlantedBug {
+        number: 53,
+        what: "uses a second stamp for a repeated `StampFromAccount`",
+        scenario: "smoke",
+        breaks: REPEATS,
+    },
+    PlantedBug { number: 54, what: "does not find a payment by its second id", scenario: "smoke", breaks: REPEATS },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 22] = [
+const CLEAN_SCENARIOS: [&str; 23] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -260,6 +272,7 @@ const CLEAN_SCENARIOS: [&str; 22] = [
     "refund-restore",
     "stamp-documents",
     "portal-webhooks",
+    "smoke",
 ];
 
 pub struct Options {

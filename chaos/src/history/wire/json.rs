@@ -185,6 +185,12 @@ impl<T: Json> Json for Vec<T> {
     }
 }
 
+impl<A: Json, B: Json> Json for (A, B) {
+    fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        (AsJson(&self.0), AsJson(&self.1)).serialize(out)
+    }
+}
+
 impl<A: Json, B: Json, C: Json> Json for (A, B, C) {
     fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         (AsJson(&self.0), AsJson(&self.1), AsJson(&self.2)).serialize(out)

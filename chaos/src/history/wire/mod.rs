@@ -1,6 +1,7 @@
 //! Conversion from generated protocol types to history records. `None` means that the response
 //! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
+pub(crate) mod accounts;
 pub(super) mod json;
 mod payments;
 pub(crate) mod portals;

@@ -106,8 +106,10 @@ impl Ledger {
             Command::Finish(_) => self.finish(place),
             Command::RestoreSale(sale) => self.restore_sale(place, sale).unwrap_or_else(|| malformed(place)),
             Command::RestoreStamping(lost) => self.restore_stamping(place, lost).unwrap_or_else(|| malformed(place)),
-            // No drill combines sealers with a disaster, so none has such a receipt.
-            Command::RestoreSeal(_) => malformed(place),
+            // No drill combines seals with a disaster, so the ledger has every seal already.
+            Command::RestoreSeal(seal) => {
+                self.recorded_seal(seal).map_or_else(|| malformed(place), |at| replay(at, done(vec![])))
+            }
             Command::ReapplyPayment(name) => self.reapply_payment(place, &wire::payment_name(name)),
             Command::RecordLostPayout(payout) => self.record_lost_payout(place, payout),
             Command::SetLeases(change) => self.set_leases(place, change),

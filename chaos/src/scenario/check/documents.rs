@@ -1,10 +1,26 @@
-//! Validation of the `[documents]` table.
+//! Validation of the `[documents]` and `[calls]` tables.
 
 use anyhow::ensure;
 
 use super::check_range;
 use crate::limits;
 use crate::scenario::{BackEnd, FaultEffect, FaultKind, Scenario, Share};
+
+pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
+    let Some(calls) = scenario.calls else { return Ok(()) };
+    check_range("calls.account_buyers", calls.account_buyers.per_second(), 1, limits::ACCOUNT_BUYERS_PER_S_MAX)?;
+    let conflicts = [
+        (scenario.documents.is_some(), "documents"),
+        (scenario.portals.is_some(), "portals"),
+        (scenario.refunds.is_some(), "refunds"),
+        (scenario.disaster.is_some(), "a disaster"),
+        (scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms), "an upgrade"),
+    ];
+    conflicts.into_iter().try_for_each(|(is_set, what)| {
+        ensure!(!is_set, "calls cannot be combined with {what}: remove one of them");
+        Ok(())
+    })
+}
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let has_fault = |effect| scenario.faults.kinds().any(|kind| kind.effect() == effect);

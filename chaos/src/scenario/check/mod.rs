@@ -31,6 +31,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_incidents(scenario)?;
     disaster::check(scenario)?;
     documents::check(scenario)?;
+    documents::check_calls(scenario)?;
     portals::check(scenario)?;
     refunds::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);

@@ -1,5 +1,6 @@
 //! The `[traffic]` and `[clients]` tables: arrival rate, buyer behaviour, deadlines and retries.
 
+pub(super) mod calls;
 pub(super) mod portals;
 
 use std::ops::Not;

@@ -2,7 +2,9 @@
 //!
 //! A request goes to each sealer in turn until it is served or refused. Every attempt is written to
 //! `uploads.bin`, from which V31 is checked. The buyers' orders and payments are in the history.
+//! So is every call of the [`accounts`] buyers, who need no sealer.
 
+pub(crate) mod accounts;
 mod buyer;
 mod pdf;
 

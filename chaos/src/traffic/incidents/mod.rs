@@ -40,7 +40,7 @@ impl Workload {
     }
 
     /// Pays a payment's refund out if one is due, and returns whether it was.
-    async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
+    pub(super) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
         let get = Request::GetPayment { payment: payment.clone(), consistency: Consistency::Linearizable };
         let Some(ReadAnswer::Payment(payment)) = self.look_up(get).await? else { return Ok(false) };
         let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else { return Ok(false) };

@@ -1,5 +1,6 @@
 //! Helpers shared by the drill tests.
 
+pub mod coverage;
 mod guards;
 mod lock;
 pub mod prometheus;

@@ -1,5 +1,5 @@
 {{- $drill := .Values.drill }}
-{{- if and $drill.enabled (not .Values.restore.target) }}
+{{- if and $drill.enabled (not (include "stampede.isRestoringNewRelease" .)) }}
 {{- $pods := list }}
 {{- range until (int .Values.nodes.count) }}
 {{- $pods = append $pods (printf "%s-%d" $.Release.Name .) }}

@@ -49,9 +49,10 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- /* A conflict with a default is only a warning in the notes: small trial clusters run with one. */}}
+{{- /* A conflict with a default is only a warning in the notes: small trial clusters run with one. So is
+       any conflict in an upgrade, because an earlier chart accepted it. */}}
 {{- range include "stampede.conflicts" . | fromYamlArray }}
-{{- if hasKey (dig "node" dict $values.config) .key }}
+{{- if and (not $.Release.IsUpgrade) (hasKey (dig "node" dict $values.config) .key) }}
 {{- fail .message }}
 {{- end }}
 {{- end }}

@@ -136,8 +136,9 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let ([first, second], purchases) = live.with_customer(|| {
         let first = live.drill_safely(&kill_then("pause-leader", "2s", "7s"), "first");
         std::fs::write(live.0.root.join("supervised"), "").unwrap();
-        [first, live.drill_safely(&kill_then("isolate-leader", "2s", "7s"), "second")]
+        [first, live.drill_safely(&(kill_then("isolate-leader", "2s", "7s") + "[calls]\naccount_buyers = '1/s'"), "second")]
     });
+    crate::support::coverage::assert_covers("weekly", &second);
     let first_sample = records(&first).find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
     assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
     let ids = [&first, &second].map(|run| verdict_of(run).drill_id.unwrap());

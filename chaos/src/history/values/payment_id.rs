@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Deref;
 
-use super::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
+use crate::history::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 
 /// The length of a Midtrans payment id: an order id followed by the number of the charge.
 const INLINE_BYTES_MAX: usize = 40;

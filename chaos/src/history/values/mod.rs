@@ -1,8 +1,10 @@
 //! Basic values that the records share: ids, names, log positions and payment outcomes.
 
+mod payment_id;
+
 use ecow::EcoString;
 
-use super::payment_id::PaymentId;
+pub use payment_id::PaymentId;
 
 /// A short string, such as a name, a reason or a code. It is never truncated.
 pub type Text = EcoString;

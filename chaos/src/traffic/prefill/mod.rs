@@ -1,7 +1,10 @@
-//! The prefill, which gives a run old data: paid orders that are placed before the warm-up, and
-//! sent again during the run.
+//! The prefill, which gives a run old data: requests of every kind that are sent before the
+//! warm-up, and again during the run.
 //!
-//! Its calls are recorded and checked like all others.
+//! Buyers who behave as those of the traffic come first, and plain paid orders then push their
+//! records out of memory. All calls are recorded and checked like any others.
+
+mod old_requests;
 
 use std::sync::Arc;
 
@@ -11,13 +14,15 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::watch;
 
+pub(super) use self::old_requests::OldRequests;
 use super::charge::{Charge, payment_name};
+use super::documents::accounts::AccountBuyer;
 use super::retry::RetryableCall;
-use super::{Workload, plan};
+use super::{Workload, buyer, operator, plan};
 use crate::client::{Gateway, Transport};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Share};
 
 /// Keeps these buyers' numbers apart from those of the arrivals and the capacity probe.
 const FIRST_BUYER: u32 = 1 << 28;
@@ -54,11 +59,38 @@ impl Prefill {
             .await
     }
 
-    /// Places and pays every order.
+    /// One buyer of the scenario's own kind, whose refunds are paid at once.
+    async fn buy_as_usual(&self, nth: u32) -> Result<(), HistoryClosed> {
+        let (market, number) = (&self.market, FIRST_BUYER + self.scenario.traffic.prefill + nth);
+        let now_ns = market.client.recorder().now_ns();
+        let plan = plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
+        let payments: Vec<_> = plan.payments.iter().map(|charge| charge.payment.clone()).collect();
+        buyer::buy(market, plan, now_ns).await?;
+        let has_clerk = self.scenario.traffic.shares.settle_refund > Share::default();
+        for payment in payments.iter().filter(|payment| has_clerk && !market.provider.is_kept_from_clerk(payment)) {
+            market.pay_if_due(payment).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_every_kind(&self) -> Result<(), HistoryClosed> {
+        let (market, scenario) = (&self.market, &self.scenario);
+        if let Some(policy) = &scenario.traffic.policy {
+            operator::set_policy(market, policy).await?;
+        }
+        let accounts = if scenario.calls.is_some() { limits::OLD_ACCOUNT_BUYERS } else { 0 };
+        let with_account = |nth| Box::pin(AccountBuyer::new(market, scenario, (self.seed, self.epoch_ms), nth).run());
+        stream::iter(0..accounts).map(with_account).buffer_unordered(limits::PREFILL_BUYERS).try_collect::<()>().await?;
+        let buyers = stream::iter(0..scenario.traffic.prefill.min(limits::OLD_BUYERS_MAX));
+        buyers.map(|nth| self.buy_as_usual(nth)).buffer_unordered(limits::PREFILL_BUYERS).try_collect().await
+    }
+
+    /// Sends requests of every kind, and then places and pays every order.
     ///
     /// # Errors
     /// The cluster does not accept one.
     pub(crate) async fn fill(&self) -> anyhow::Result<()> {
+        self.send_every_kind().await?;
         let buy = |nth| async move {
             let (place, charge) = self.purchase(nth);
             let placed = self.send(Purpose::Traffic, place, charge.first_node).await?;
@@ -70,16 +102,20 @@ impl Prefill {
         stream::iter(0..self.scenario.traffic.prefill).map(buy).buffer_unordered(limits::PREFILL_BUYERS).try_collect().await
     }
 
-    /// Sends random orders and their payments again, until `stop`.
+    /// Sends random orders and their payments again until `stop`, and each sampled request once.
     ///
     /// # Errors
     /// The history can no longer be written.
     pub(crate) async fn retry(self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let (orders, mut rng) = (self.scenario.traffic.prefill, ChaCha8Rng::seed_from_u64(self.seed));
+        let mut old = self.market.old_requests.as_ref().map(OldRequests::take).unwrap_or_default().into_iter();
         while orders > 0 && !*stop.borrow() {
             let (place, charge) = self.purchase(rng.random_range(0..orders));
             for request in [place, charge.notice()] {
                 self.send(Purpose::Duplicate, request, charge.first_node).await?;
+            }
+            for (request, way) in old.by_ref().take(limits::OLD_REQUESTS_AT_ONCE) {
+                self.market.insist(Purpose::Duplicate, request, way).await?;
             }
             tokio::time::sleep(limits::PREFILL_RETRY_INTERVAL).await;
         }

@@ -1,0 +1,107 @@
+//! Part of V11: a page of the event feed has the model's events from its start time on.
+//!
+//! Such a page has no read index, because the events at a position never change. A portal's role
+//! hides the events that have no account, so those are not compared.
+
+use std::cmp::Reverse;
+use std::collections::VecDeque;
+
+use crate::checks::Finding;
+use crate::checks::evidence::reads::FeedPage;
+use crate::history::{EventSeen, Place, wire};
+use crate::model::{Ledger, LoggedCommand, Reply};
+
+pub(super) struct FeedCheck {
+    /// Latest start first.
+    waiting: Vec<FeedPage>,
+    /// The ops whose start has passed, with their events that the model has yet to give.
+    open: Vec<(u64, VecDeque<EventSeen>)>,
+    finding: Finding,
+}
+
+impl FeedCheck {
+    pub(super) fn new(mut pages: Vec<FeedPage>) -> Self {
+        let mut finding = Finding::default();
+        for page in pages.iter().filter(|page| page.events.is_empty() && !page.has_more) {
+            finding.violated(&[page.op], None, || "the feed ended before an event that had been acknowledged".into());
+        }
+        pages.sort_by_key(|page| Reverse(page.start_time_ms));
+        Self { waiting: pages, open: Vec::new(), finding }
+    }
+
+    /// Takes each command in log order, right after `ledger` has executed it.
+    pub(super) fn command(&mut self, ledger: &Ledger, place: Place, command: &LoggedCommand, reply: &Reply) {
+        while let Some(page) = self.waiting.pop_if(|page| page.start_time_ms <= ledger.now_ms) {
+            let events: VecDeque<_> = page.events.into_iter().filter(|event| !event.account.is_empty()).collect();
+            self.open.extend((!events.is_empty()).then_some((page.op, events)));
+        }
+        if self.open.is_empty() {
+            return;
+        }
+        for event in ledger.portal_events(place, command, reply).iter().filter(|event| !event.account_id.is_empty()) {
+            let expected = wire::accounts::event(event);
+            self.open.retain_mut(|(op, events)| {
+                let seen = events.pop_front();
+                self.finding.checked += 1;
+                if seen != expected {
+                    let text = || format!("the log gives the event {expected:?}; the feed had {seen:?}");
+                    self.finding.violated(&[*op], Some(place.log_index), text);
+                }
+                seen == expected && !events.is_empty()
+            });
+        }
+    }
+
+    /// `last_index` is that of the exported log.
+    pub(super) fn finish(mut self, last_index: u64) -> Finding {
+        let unopened = self.waiting.into_iter().map(|page| (page.op, page.events.into()));
+        for (op, events) in self.open.into_iter().chain(unopened) {
+            match events.front() {
+                Some(event) if event.place.log_index > last_index => {
+                    self.finding.doubt(1, "events are beyond the exported log")
+                }
+                Some(event) => self.finding.violated(&[op], None, || format!("the log lacks the feed's event {event:?}")),
+                None => {}
+            }
+        }
+        self.finding
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{PaymentName, Request};
+
+    /// Three orders are paid, at the times 10, 20 and 30. Returns their events, and the number of
+    /// violations in `pages`.
+    fn replay(pages: Vec<FeedPage>) -> (Vec<EventSeen>, u64) {
+        let (series, mut check, mut ledger, mut events) = (*b"A24", FeedCheck::new(pages), Ledger::default(), Vec::new());
+        let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10, payment_window_ms: 50 };
+        let sales = [10, 20, 30].into_iter().flat_map(|nth: u8| {
+            let (order, payment) = ([nth; 16], PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() });
+            let pay = Request::RecordPayment { payment, order, amount_idr: 10, details: None };
+            [(nth, Request::PlaceOrder { order, account: "a".into(), series, quantity: 1 }), (nth, pay)]
+        });
+        for (log_index, (at_ms, request)) in (1..).zip([(0, open)].into_iter().chain(sales)) {
+            let (place, command) = (Place { log_index, offset: 0 }, LoggedCommand::Client(request));
+            let reply = ledger.apply(place, at_ms.into(), &command);
+            check.command(&ledger, place, &command, &reply);
+            events.extend(ledger.portal_events(place, &command, &reply).iter().filter_map(wire::accounts::event));
+        }
+        (events, check.finish(7).violations)
+    }
+
+    #[test]
+    fn page_has_every_event_from_its_start_once() {
+        let (events, _) = replay(Vec::new());
+        let violations = |start_time_ms, shown: &[usize]| {
+            let events = shown.iter().map(|at| events[*at].clone()).collect();
+            replay(vec![FeedPage { op: 1, start_time_ms, events, has_more: false }]).1
+        };
+        assert_eq!([violations(20, &[1, 2]), violations(5, &[0])], [0, 0]);
+        for wrong in [&[0, 1][..], &[2], &[1, 1], &[1, 2, 2], &[]] {
+            assert_eq!(violations(20, wrong), 1, "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Sorting of the replayed commands into the shards of the calls that sent them.
+
+use super::Executed;
+use crate::checks::evidence::{Command, Piece, ShardKeys, Sorter};
+use crate::history::{DocumentCall, OrderId, Place, Request, series_code, wire};
+use crate::model::serial_code::SerialCodes;
+use crate::model::{Answer, DocumentCommand, LoggedCommand, Reply, Serial, receipt_of};
+use crate::proto::admin::recovery_command::Command as Recovery;
+use crate::util::hash::Map;
+
+pub(super) struct CommandSorter<'a> {
+    pub(super) links: &'a ShardKeys,
+    pub(super) codes: &'a SerialCodes,
+    /// Sealers send the commands about documents, so the history has no calls for them.
+    pub(super) has_sealers: bool,
+    /// The latest receipt of each stamping. That of a seal contains it, and stands for it too.
+    pub(super) receipts: Map<Serial, Request>,
+}
+
+impl CommandSorter<'_> {
+    pub(super) fn add(&mut self, mut executed: Executed, shards: &mut Sorter<Piece>) {
+        let links = self.links;
+        name_reversals_as_their_payments(&mut executed.commands);
+        links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
+        for (order, expiry) in executed.expired {
+            shards.put(links.of_order(order), &Piece::Expired(order, expiry));
+        }
+        for (offset, (command, reply)) in (0..).zip(executed.commands) {
+            let place = Place { log_index: executed.log_index, offset };
+            match command {
+                LoggedCommand::Client(mut request) => {
+                    request.use_first_id();
+                    shards.put(links.of_request(&request).unwrap_or(0), &Piece::Command(Command { place, request, reply }));
+                }
+                LoggedCommand::Recovery(command) => {
+                    let receipt = self.receipt_of(&command);
+                    let step = if let Answer::Recovered { steps, .. } = &reply.answer { steps.first() } else { None };
+                    let request = receipt.as_ref().or(step.map(|(request, _)| request));
+                    if let Some(shard) = request.and_then(|it| links.of_request(it)) {
+                        shards.put(shard, &Piece::Recovery(place, receipt, reply));
+                    }
+                }
+                LoggedCommand::Document(command) => {
+                    if let Some((order, command)) = as_plain_stamping(place, &command, reply.clone()) {
+                        shards.put(links.of_order(order), &Piece::Derived(command));
+                    }
+                    if !self.has_sealers {
+                        shards.put(0, &Piece::Command(Command { place, request: self.call_of(*command), reply }));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn receipt_of(&mut self, command: &Recovery) -> Option<Request> {
+        if let Recovery::RestoreSeal(seal) = command {
+            return self.receipts.get(&(series_code(&seal.series_code)?, seal.number)).cloned();
+        }
+        let receipt = receipt_of(command)?;
+        if let Request::RedeemReceipt { stamping: Some(stamping), .. } = &receipt {
+            self.receipts.insert((stamping.1, stamping.2), receipt.clone());
+        }
+        Some(receipt)
+    }
+
+    fn call_of(&self, command: DocumentCommand) -> Request {
+        Request::Document(Box::new(match command {
+            DocumentCommand::FromOrder { order, document, reference } => {
+                DocumentCall::StampDocument { order, document, reference }
+            }
+            DocumentCommand::FromAccount { account, document, reference } => {
+                DocumentCall::StampFromAccount { account, document, reference }
+            }
+            DocumentCommand::RecordSeal { serial: (series, number), document, file } => {
+                DocumentCall::RecordSeal { code: self.codes.code(series, number).into(), document, file }
+            }
+        }))
+    }
+}
+
+/// A node that learns of a payment from its refund records both at once, and may name the second by
+/// the transaction's id. The shards know a payment only by its own name.
+fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
+    for at in 1..commands.len() {
+        if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] = &mut commands[at - 1..=at]
+            && let Request::RecordPayment { payment, details: Some(details), .. } = first
+            && let Request::ReversePayment { payment: named, .. } = second
+            && named.gateway == payment.gateway
+            && details.other_ids.contains(&named.payment_id)
+        {
+            named.clone_from(payment);
+        }
+    }
+}
+
+/// An order's shard knows only `StampDocument`, and a stamping by its key.
+fn as_plain_stamping(place: Place, command: &DocumentCommand, reply: Reply) -> Option<(OrderId, Command)> {
+    let (DocumentCommand::FromOrder { document, reference, .. } | DocumentCommand::FromAccount { document, reference, .. }) =
+        command
+    else {
+        return None;
+    };
+    let Answer::StampUsed { order, serial: (series, number) } = reply.answer else { return None };
+    let request = Request::StampDocument { order, document: wire::stamping_key(*document, reference) };
+    Some((order, Command { place, request, reply: Reply { answer: Answer::Stamped { series, number }, ..reply } }))
+}

@@ -1,0 +1,149 @@
+//! Calls of a portal that stamps from its buyers' accounts, and the reads that span many orders.
+//!
+//! None of them belongs to one order, so the checker keeps them in its first shard.
+
+use super::observed::{OrderState, RefundSeen};
+use super::record::Consistency;
+use super::values::{Digest, OrderId, PaymentName, Place, SeriesCode, Text};
+use crate::proto::admin::RefundPolicy;
+
+/// A write about a document. An empty reference is none.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum DocumentCall {
+    StampFromAccount {
+        account: Text,
+        document: Digest,
+        reference: Text,
+    },
+    /// Only with a reference. Without one it is [`super::Request::StampDocument`].
+    StampDocument {
+        order: OrderId,
+        document: Digest,
+        reference: Text,
+    },
+    RecordSeal {
+        code: Text,
+        document: Digest,
+        file: Digest,
+    },
+}
+
+/// A read. `page_token` is opaque, so `after` records the last item of the earlier pages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Query {
+    GetBalance {
+        account: Text,
+        consistency: Consistency,
+    },
+    GetStock {
+        consistency: Consistency,
+    },
+    ListAccountOrders {
+        account: Text,
+        states: Vec<OrderState>,
+        page_size: u32,
+        page_token: Text,
+        after: Option<OrderId>,
+    },
+    /// `after` is a printed code.
+    ListAccountStamps {
+        account: Text,
+        document: Option<Digest>,
+        reference: Text,
+        page_size: u32,
+        page_token: Text,
+        after: Option<Text>,
+    },
+    /// The response names no order, so `order` records the one that holds the code.
+    CheckStamp {
+        code: Text,
+        document: Digest,
+        order: OrderId,
+    },
+    /// Only for the code of an issued stamp.
+    GetStampQr {
+        code: Text,
+    },
+    /// Only from a time at or before that of an acknowledged event.
+    ListEvents {
+        start_time_ms: i64,
+        page_size: u32,
+    },
+    ListSeries,
+    GetRefundPolicy,
+    /// The first page.
+    ListRefunds {
+        page_size: u32,
+    },
+}
+
+impl Query {
+    /// Whether the protocol gives its response a read index.
+    pub(crate) const fn has_read_index(&self) -> bool {
+        !matches!(self, Self::GetStampQr { .. } | Self::ListEvents { .. })
+    }
+
+    pub(crate) const fn is_stale(&self) -> bool {
+        matches!(
+            self,
+            Self::GetBalance { consistency: Consistency::Stale, .. } | Self::GetStock { consistency: Consistency::Stale }
+        )
+    }
+}
+
+/// The response to a [`Query`], unless it is a page of orders or the state of a serial.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Report {
+    Balance { unused: u64, series: Vec<(SeriesCode, u64)> },
+    Stock { series: Vec<StockSeen> },
+    Stamps { stamps: Vec<StampSeen>, next_page_token: Text },
+    Qr { url: Text, is_png: bool },
+    Events { events: Vec<EventSeen>, has_more: bool },
+    Series { series: Vec<SeriesSeen> },
+    RefundPolicy { policy: RefundPolicy },
+    Refunds { refunds: Vec<RefundSeen>, next_page_token: Text },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StockSeen {
+    pub series: SeriesCode,
+    pub free: u64,
+    pub face_value_idr: i64,
+    pub payment_window_ms: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SeriesSeen {
+    pub series: SeriesCode,
+    pub capacity: u64,
+    pub issued: u64,
+    pub voided: u64,
+    pub reserved: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StampSeen {
+    pub order: OrderId,
+    pub series: SeriesCode,
+    pub number: u64,
+    pub code: Text,
+    pub document: Digest,
+    pub reference: Text,
+    pub stamped_at_ms: i64,
+    /// The digests of its sealed files, oldest first.
+    pub files: Vec<Digest>,
+}
+
+/// An event of the feed, without its opaque id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventSeen {
+    pub kind: Text,
+    pub time_ms: i64,
+    pub place: Place,
+    pub account: Text,
+    pub order: Text,
+    pub payment: Option<PaymentName>,
+    pub amount_idr: i64,
+    /// A stamping's document, reference and serial number.
+    pub stamping: Option<(Digest, Text, u64)>,
+}

@@ -1,0 +1,19 @@
+//! Limits of the drill's retries, its account buyers and its old requests.
+
+/// Concurrent retries of payments whose outcome is unknown, and as many of other calls. A healthy
+/// cluster serves them in milliseconds, and an overloaded one gets only so many in each deadline.
+pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
+/// Each account buyer makes about fifty calls.
+pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
+/// Pages of an account's list. It has at most four items, and a page may be empty.
+pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
+/// Events in the page that an account buyer reads.
+pub(crate) const FEED_PAGE: u32 = 20;
+/// Buyers of a prefill who behave as those of the traffic do: enough for a share of 1 % to occur.
+pub(crate) const OLD_BUYERS_MAX: u32 = 1_000;
+/// Account buyers of a prefill.
+pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
+/// Old requests of one kind that are kept, to be sent again.
+pub(crate) const OLD_REQUESTS_OF_A_KIND_MAX: usize = 100;
+/// Old requests that are sent again in each interval.
+pub(crate) const OLD_REQUESTS_AT_ONCE: usize = 5;

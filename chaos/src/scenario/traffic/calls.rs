@@ -1,0 +1,15 @@
+//! The `[calls]` table: the calls that the traffic's buyers do not send.
+
+use serde::{Deserialize, Serialize};
+
+use crate::scenario::Rate;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Calls {
+    /// Further buyers, who stamp from their accounts and use every read. They arrive steadily.
+    pub(crate) account_buyers: Rate,
+    /// Nodes get a second serial key when they restart, and the operator rotates to it after the heal.
+    #[serde(default)]
+    pub(crate) rotate_serial_key: bool,
+}

@@ -1,0 +1,234 @@
+//! Account buyers, who stamp from their accounts without a sealer and use every read.
+//!
+//! Each has an account of its own, and sends every request again: as it was, under another id, and
+//! with another body. The model decides what each response must be. They need feature level 2.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use tokio::time::{Instant, sleep_until};
+
+use crate::client::{BatchCall, Gateway, Transport, consistency};
+use crate::history::wire::uploads::ACCOUNT_MARK;
+use crate::history::{
+    Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query, Read, ReadAnswer, Report,
+    Request, Text, WriteAnswer, Written,
+};
+use crate::limits;
+use crate::scenario::Scenario;
+use crate::traffic::Workload;
+use crate::traffic::charge::{Charge, payment_name};
+use crate::traffic::incidents::UNARY;
+
+/// As for the buyers who use sealers, with whom these never share a run.
+const FIRST_BUYER: u32 = 1 << 27;
+/// The stamps of the buyer's two orders.
+const QUANTITIES: [u32; 2] = [3, 1];
+
+/// Starts the account buyers on schedule, from now. They count among those of the traffic.
+pub(crate) async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
+    let Some(calls) = scenario.calls else { return };
+    let start = Instant::now();
+    for nth in 0.. {
+        let after = Duration::from_secs(nth.into()) / calls.account_buyers.per_second();
+        if after >= scenario.traffic_length() {
+            return;
+        }
+        sleep_until(start + after).await;
+        let buyer = AccountBuyer::new(market, scenario, (seed, epoch_ms), limits::OLD_ACCOUNT_BUYERS + nth);
+        let its_market = Arc::clone(market);
+        if !market.buyers.admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) }) {
+            market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}
+
+pub(in crate::traffic) struct AccountBuyer {
+    market: Arc<Workload>,
+    rng: ChaCha8Rng,
+    account: Text,
+    /// Each order, with its charge.
+    purchases: [(Request, Charge); 2],
+}
+
+impl AccountBuyer {
+    pub(in crate::traffic) fn new(market: &Arc<Workload>, scenario: &Scenario, (seed, epoch_ms): (u64, u64), nth: u32) -> Self {
+        let number = FIRST_BUYER + nth;
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        rng.set_stream(number.into());
+        let account: Text = format!("{}{ACCOUNT_MARK}{number}", scenario.cluster.account_prefix()).into();
+        let (now_ms, first) = (epoch_ms + market.client.recorder().now_ns() / 1_000_000, &scenario.traffic.series[0]);
+        let series = first.code.as_bytes().try_into().expect("checked: three characters");
+        let purchases = [1, 2].map(|charge: u32| {
+            let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
+            let quantity = QUANTITIES[charge as usize - 1];
+            let amount_idr = i64::from(quantity) * i64::from(first.face_value_idr);
+            let charge = Charge::plain(payment_name(Gateway::Xendit, number, charge, order), order, amount_idr);
+            let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
+            (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
+        });
+        Self { market: Arc::clone(market), rng, account, purchases }
+    }
+
+    pub(in crate::traffic) async fn run(mut self) -> Result<(), HistoryClosed> {
+        if !self.market.client.finds_refund_service().await || !self.place_orders().await? {
+            return Ok(());
+        }
+        let [first, second, third, beyond]: [Digest; 4] = self.rng.random();
+        self.stamp(Purpose::Conflict, first, "").await?;
+        // The order that is placed last is paid first, so its stamp is the account's oldest.
+        for (_, charge) in self.purchases.iter().rev() {
+            // The provider drops the sender only if the history is closed.
+            self.market.provider.charge(&self.market, charge.clone()).await.map_err(|_| HistoryClosed)?;
+        }
+        for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
+            self.send(purpose, request).await?;
+        }
+        self.read_balance().await?;
+
+        let stamped = self.stamp(Purpose::Traffic, first, "").await?;
+        self.stamp(Purpose::Duplicate, first, "").await?;
+        let [large, small] = [0, 1].map(|at| self.purchases[at].1.order);
+        self.send(Purpose::Duplicate, Request::StampDocument { order: small, document: first }).await?;
+        self.send(Purpose::Traffic, Request::StampDocument { order: large, document: second }).await?;
+        self.stamp(Purpose::Duplicate, second, "").await?;
+        self.read_balance().await?;
+        self.stamp_with_references([large, small], third, beyond).await?;
+        self.read_lists(third).await?;
+        self.use_stamp(&stamped, first).await
+    }
+
+    /// Places both orders in one batch, and repeats each alone. Returns whether both are placed.
+    async fn place_orders(&self) -> Result<bool, HistoryClosed> {
+        let (client, requests) = (&self.market.client, self.purchases.clone().map(|(place, _)| place));
+        let (session, intended_ns) = (self.market.provider.session(), client.recorder().now_ns());
+        let node = client.node_ids().nth(session as usize % client.node_ids().len()).expect("the index is in range");
+        let batch = BatchCall { session, intended_ns, node, purpose: Purpose::Traffic, requests: &requests };
+        client.send_batch(batch, |_, _, _| None).await?;
+        let mut are_placed = true;
+        for request in requests {
+            are_placed &= matches!(self.send(Purpose::Duplicate, request).await?, Outcome::Written(_));
+        }
+        Ok(are_placed)
+    }
+
+    /// Puts the last two stamps on one document, and then asks for one more.
+    async fn stamp_with_references(
+        &mut self,
+        [large, small]: [OrderId; 2],
+        document: Digest,
+        other: Digest,
+    ) -> Result<(), HistoryClosed> {
+        let from_order = |order, document, reference: &str| {
+            Request::Document(Box::new(DocumentCall::StampDocument { order, document, reference: reference.into() }))
+        };
+        self.stamp(Purpose::Traffic, document, "copy-1").await?;
+        self.stamp(Purpose::Duplicate, document, "copy-1").await?;
+        self.stamp(Purpose::Conflict, other, "copy-1").await?;
+        self.send(Purpose::Duplicate, from_order(large, document, "copy-1")).await?;
+        self.send(Purpose::Conflict, from_order(small, document, "copy-1")).await?;
+        self.send(Purpose::Conflict, from_order(large, other, "copy-1")).await?;
+        self.market.insist_twice(from_order(large, document, "copy-2")).await?;
+        self.stamp(Purpose::Duplicate, document, "").await?;
+        self.send(Purpose::Conflict, from_order(large, other, "copy-3")).await?;
+        self.stamp(Purpose::Conflict, other, "").await.map(drop)
+    }
+
+    async fn read_balance(&mut self) -> Result<(), HistoryClosed> {
+        let (account, consistency) = (self.account.clone(), consistency(self.rng.random_ratio(1, 4)));
+        self.query(Query::GetBalance { account, consistency }).await?;
+        self.query(Query::GetStock { consistency }).await.map(drop)
+    }
+
+    async fn read_lists(&mut self, document: Digest) -> Result<(), HistoryClosed> {
+        let (account, page_size, page_token) = (self.account.clone(), self.rng.random_range(1..=3), Text::new());
+        let states = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]][self.rng.random_range(0..3)].clone();
+        let (document, reference) = [(None, ""), (Some(document), ""), (None, "copy-2")][self.rng.random_range(0..3)];
+        let reference = reference.into();
+        let lists = [
+            Query::ListAccountOrders { account: account.clone(), states, page_size, page_token: Text::new(), after: None },
+            Query::ListAccountStamps { account, document, reference, page_size, page_token, after: None },
+        ];
+        for mut list in lists {
+            for _ in 0..limits::ACCOUNT_PAGES_MAX {
+                let page = self.query(list.clone()).await?;
+                if !page.is_some_and(|page| advance_page(&mut list, page)) {
+                    break;
+                }
+            }
+        }
+        let of_operators = [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { page_size }];
+        let read = of_operators[self.rng.random_range(0..of_operators.len())].clone();
+        self.query(read).await.map(drop)
+    }
+
+    /// Seals and verifies a stamp, and redeems its receipts. The role of a drill on an external
+    /// cluster allows none of that.
+    async fn use_stamp(&mut self, stamped: &Outcome, document: Digest) -> Result<(), HistoryClosed> {
+        let Outcome::Written(Written { receipt, answer: WriteAnswer::StampUsed { order, series, number, code } }) = stamped
+        else {
+            return Ok(());
+        };
+        let order = *order;
+        let read = self.send(Purpose::Traffic, Request::GetOrder { order, consistency: Consistency::Linearizable }).await?;
+        if let Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. }) = read {
+            self.query(Query::ListEvents { start_time_ms: seen.issued_at_ms, page_size: limits::FEED_PAGE }).await?;
+        }
+        if !self.market.client.is_local {
+            return Ok(());
+        }
+        let (file, mut places) = (self.rng.random(), vec![receipt.place]);
+        if self.market.client.may_seal {
+            let seal =
+                |document, file| Request::Document(Box::new(DocumentCall::RecordSeal { code: code.clone(), document, file }));
+            self.send(Purpose::Conflict, seal(file, document)).await?;
+            self.send(Purpose::Traffic, seal(document, file)).await?;
+            if let Outcome::Written(sealed) = self.send(Purpose::Duplicate, seal(document, file)).await? {
+                places.push(sealed.receipt.place);
+            }
+        }
+        let digest = [document, file, self.rng.random()][self.rng.random_range(0..3)];
+        self.query(Query::CheckStamp { code: code.clone(), document: digest, order }).await?;
+        self.query(Query::GetStampQr { code: code.clone() }).await?;
+        for receipt in places.into_iter().filter_map(|place| self.market.client.receipts.of_document(place)) {
+            let (stamping, account) = (Some(Box::new((document, *series, *number))), self.account.clone());
+            self.send(Purpose::Duplicate, Request::RedeemReceipt { order, stamping, account, receipt }).await?;
+        }
+        Ok(())
+    }
+
+    /// Stamps from the account, on a stream or in a call of its own.
+    async fn stamp(&mut self, purpose: Purpose, document: Digest, reference: &str) -> Result<Outcome, HistoryClosed> {
+        let call = DocumentCall::StampFromAccount { account: self.account.clone(), document, reference: reference.into() };
+        let way = if self.rng.random_ratio(1, 3) { Transport::Stream } else { UNARY };
+        self.market.insist(purpose, Request::Document(Box::new(call)), way).await
+    }
+
+    async fn query(&self, query: Query) -> Result<Option<ReadAnswer>, HistoryClosed> {
+        let outcome = self.send(Purpose::Traffic, Request::Query(Box::new(query))).await?;
+        Ok(if let Outcome::Read(read) = outcome { Some(read.answer) } else { None })
+    }
+
+    async fn send(&self, purpose: Purpose, request: Request) -> Result<Outcome, HistoryClosed> {
+        self.market.insist(purpose, request, UNARY).await
+    }
+}
+
+/// Turns the request into that for the next page. Returns false after the last page.
+fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
+    match (list, page) {
+        (Query::ListAccountOrders { page_token, after, .. }, ReadAnswer::Orders { orders, next_page_token }) => {
+            (*page_token, *after) = (next_page_token, orders.last().map(|order| order.order).or(*after));
+            !page_token.is_empty()
+        }
+        (Query::ListAccountStamps { page_token, after, .. }, ReadAnswer::Report(report)) => {
+            let Report::Stamps { mut stamps, next_page_token } = *report else { return false };
+            (*page_token, *after) = (next_page_token, stamps.pop().map(|stamp| stamp.code).or(after.take()));
+            !page_token.is_empty()
+        }
+        _ => false,
+    }
+}

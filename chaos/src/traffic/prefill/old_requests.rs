@@ -1,0 +1,68 @@
+//! A sample of every kind of request that succeeded before the warm-up.
+
+use std::mem::{Discriminant, discriminant};
+
+use parking_lot::Mutex;
+
+use crate::client::Transport;
+use crate::history::{DocumentCall, Outcome, Purpose, Query, RefundStep, Request};
+use crate::limits;
+
+#[derive(PartialEq)]
+enum Kind {
+    Document(Discriminant<DocumentCall>),
+    Query(Discriminant<Query>),
+    Refund(Discriminant<RefundStep>),
+    Other(Discriminant<Request>),
+}
+
+impl Kind {
+    fn of(request: &Request) -> Self {
+        match request {
+            Request::Document(call) => Self::Document(discriminant(call)),
+            Request::Query(query) => Self::Query(discriminant(query)),
+            Request::Refund { step, .. } => Self::Refund(discriminant(step)),
+            other => Self::Other(discriminant(other)),
+        }
+    }
+}
+
+/// Each with its transport, because a notification and a call get different responses.
+type Sample = Vec<(Request, Transport)>;
+
+pub(in crate::traffic) struct OldRequests {
+    /// `None` once they have been taken.
+    kinds: Mutex<Option<Vec<(Kind, Sample)>>>,
+}
+
+impl Default for OldRequests {
+    fn default() -> Self {
+        Self { kinds: Mutex::new(Some(Vec::new())) }
+    }
+}
+
+impl OldRequests {
+    pub(in crate::traffic) fn note(&self, purpose: Purpose, request: &Request, way: Transport, outcome: &Outcome) {
+        // A wrong entry that is repeated after its correction would be a new one.
+        if purpose == Purpose::Mistake || !matches!(outcome, Outcome::Written(_) | Outcome::Read(_)) {
+            return;
+        }
+        let (mut kinds, kind) = (self.kinds.lock(), Kind::of(request));
+        let Some(kinds) = kinds.as_mut() else { return };
+        let at = kinds.iter().position(|(there, _)| *there == kind).unwrap_or_else(|| {
+            kinds.push((kind, Vec::new()));
+            kinds.len() - 1
+        });
+        let sample = &mut kinds[at].1;
+        if sample.len() < limits::OLD_REQUESTS_OF_A_KIND_MAX && sample.iter().all(|(there, _)| there != request) {
+            sample.push((request.clone(), way));
+        }
+    }
+
+    /// Ends the sampling. The kinds take turns, so that even a short run repeats each.
+    pub(super) fn take(&self) -> Sample {
+        let kinds = self.kinds.lock().take().unwrap_or_default();
+        let turn = |nth: usize| kinds.iter().filter_map(move |(_, sample)| sample.get(nth).cloned());
+        (0..limits::OLD_REQUESTS_OF_A_KIND_MAX).flat_map(turn).collect()
+    }
+}

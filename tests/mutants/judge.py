@@ -1,0 +1,169 @@
+#!/usr/bin/env python3
+"""Mutation test of the simulation and the drill: `make ledger-mutants`.
+
+cargo-mutants lists small changes to the ledger's rules and storage. A seeded sample of them is
+compiled into one copy of the source, where a variable selects the change at run time, because a
+build for each would take hours. A change is found if the simulation or `drill.toml` then fails.
+"""
+
+import argparse
+import json
+import os
+import random
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections import defaultdict
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+FOLDERS = ["src/domain/commands/**", "src/storage/ledger/**"]
+# Without the prefix STAMPEDE_, because a node refuses unknown variables that have it.
+VARIABLE = "LEDGER_MUTANT"
+SWITCH = f"""
+pub(crate) fn is_mutant(number: u32) -> bool {{
+    static CHOSEN: std::sync::OnceLock<Option<u32>> = std::sync::OnceLock::new();
+    *CHOSEN.get_or_init(|| std::env::var("{VARIABLE}").ok()?.parse().ok()) == Some(number)
+}}
+"""
+SIMULATION_SEEDS = "6"
+# Several times what either judge takes. A change that makes one hang is found.
+TIMEOUT_S = 90
+
+
+@dataclass(frozen=True)
+class Mutant:
+    """One change. Offsets count the characters of its file."""
+
+    number: int
+    name: str
+    file: str
+    body: tuple[int, int]
+    changed_body: str
+
+
+def offset(text: str, position: dict[str, int]) -> int:
+    """Converts a line and a column, both counted from 1."""
+    lines = text.splitlines(keepends=True)[: position["line"] - 1]
+    return sum(map(len, lines)) + position["column"] - 1
+
+
+def parse(number: int, listed: dict[str, Any], source: Path) -> Mutant | None:
+    """Returns None for a change to a constant or a planted bug, which no run can select."""
+    text = (source / listed["file"]).read_text()
+    function = listed["function"]
+    start, end = (offset(text, listed["span"][side]) for side in ("start", "end"))
+    line = text.splitlines()[listed["span"]["start"]["line"] - 1]
+    if function is None or re.search("planted|is_active|is_flushed", listed["name"] + line):
+        return None
+    first, last = (offset(text, function["span"][side]) for side in ("start", "end"))
+    signature = re.compile(r"(const )?fn \w+[^{]*\{").search(text, first)
+    if signature is None or signature[1]:
+        return None
+    body = (signature.end(), last - 1)
+    changed = text[body[0] : start] + listed["replacement"] + text[end : body[1]]
+    return Mutant(number, listed["name"], listed["file"], body, changed)
+
+
+def write_switches(mutants: list[Mutant], original: Path, copy: Path) -> dict[tuple[str, int], Mutant]:
+    """Writes each changed body beside the original. Returns the mutant of each line."""
+    owners: dict[tuple[str, int], Mutant] = {}
+    by_file: dict[str, dict[tuple[int, int], list[Mutant]]] = defaultdict(lambda: defaultdict(list))
+    for mutant in mutants:
+        by_file[mutant.file][mutant.body].append(mutant)
+    shutil.copytree(original / "src", copy / "src", dirs_exist_ok=True)
+    for file, bodies in by_file.items():
+        text, written, done = (original / file).read_text(), "", 0
+        for (start, _), changes in sorted(bodies.items()):
+            written += text[done:start] + "\n"
+            for mutant in changes:
+                branch = f"if crate::is_mutant({mutant.number}) {{ return {{ {mutant.changed_body} }}; }}\n"
+                first = written.count("\n") + 1
+                owners.update({(file, first + line): mutant for line in range(branch.count("\n"))})
+                written += branch
+            done = start
+        (copy / file).write_text(written + text[done:])
+    (copy / "src/lib.rs").write_text((original / "src/lib.rs").read_text() + SWITCH)
+    return owners
+
+
+def build(candidates: list[Mutant], cargo: list[str], original: Path, copy: Path) -> tuple[list[Mutant], dict[str, str]]:
+    """Drops the changes that do not compile. Returns the others, and the programs by name."""
+    while True:
+        owners = write_switches(candidates, original, copy)
+        command = [*cargo, "--no-run", "--test", "simulation", "--message-format", "json"]
+        result = subprocess.run(command, cwd=copy, stdout=subprocess.PIPE, text=True, check=False)
+        messages = [json.loads(line) for line in result.stdout.splitlines()]
+        if result.returncode == 0:
+            return candidates, {it["target"]["name"]: it["executable"] for it in messages if it.get("executable")}
+        errors = [it["message"] for it in messages if it.get("message", {}).get("level") == "error"]
+        lines = [(span["file_name"], span["line_start"]) for error in errors for span in error["spans"]]
+        broken = {owners[line] for line in lines if line in owners}
+        if not broken:
+            sys.exit("the build failed outside the changes:\n" + "".join(error["rendered"] for error in errors))
+        candidates = [mutant for mutant in candidates if mutant not in broken]
+
+
+def failure(command: list[str], environment: dict[str, str]) -> str | None:
+    """Returns None if the command succeeds, and otherwise its line that says the most."""
+    with subprocess.Popen(
+        command, env=os.environ | environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
+        try:
+            output = process.communicate(timeout=TIMEOUT_S)[0]
+        except subprocess.TimeoutExpired:
+            # A drill removes its nodes before it exits.
+            process.send_signal(signal.SIGINT)
+            process.communicate()
+            return "timed out"
+    telling = re.search(r"^(safety\s.*|seed \d+: .*|error.*|.*panicked.*)$", output, re.MULTILINE)
+    return None if process.returncode == 0 else telling[0][:160] if telling else f"exit code {process.returncode}"
+
+
+def judge(number: int | None, programs: dict[str, str], tool: str, run: Path) -> str | None:
+    """Returns how a change was found, or None. Without a number, the code is unchanged."""
+    environment = {VARIABLE: str(number), "SIMULATION_SEEDS": SIMULATION_SEEDS}
+    if why := failure([programs["simulation"], "seeds::", "ledger::"], environment):
+        return f"simulation: {why}"
+    shutil.rmtree(run, ignore_errors=True)
+    scenario = str(Path(__file__).with_name("drill.toml"))
+    options = ["--seed", "1", "--fail-on", "safety", "--node-binary", programs["stampede"], "--out", str(run)]
+    why = failure([tool, "run", scenario, *options], environment)
+    return why and f"drill: {why}"
+
+
+def main() -> None:
+    """Builds the sample, and prints a line for each change."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=60)
+    parser.add_argument("--cargo-mutants", required=True)
+    parser.add_argument("--tool", required=True, help="stampede-chaos")
+    parser.add_argument("--folder", type=Path, required=True, help="receives the copy of the source, and the last run")
+    parser.add_argument("cargo", nargs="+", help="cargo test, with its options")
+    arguments = parser.parse_args()
+
+    original, copy = Path.cwd(), arguments.folder / "source"
+    shutil.copytree(original, copy, ignore=shutil.ignore_patterns("target", ".git"), symlinks=True, dirs_exist_ok=True)
+    files = [f"--file={folder}" for folder in FOLDERS]
+    listed = json.loads(subprocess.check_output([arguments.cargo_mutants, "mutants", "--list", "--json", *files]))
+    random.Random(arguments.seed).shuffle(listed)
+    # Up to half of the changes do not compile.
+    parsed = (parse(number, one, original) for number, one in enumerate(listed[: 2 * arguments.count]))
+    viable, programs = build([mutant for mutant in parsed if mutant], arguments.cargo, original, copy)
+
+    run, sample, found = arguments.folder / "run", viable[: arguments.count], 0
+    if why := judge(None, programs, arguments.tool, run):
+        sys.exit(f"the unchanged code fails, so a failure would prove nothing: {why}")
+    for mutant in sample:
+        why = judge(mutant.number, programs, arguments.tool, run)
+        found += why is not None
+        print(f"{'found   ' if why else 'SURVIVED'} {mutant.number:3} {mutant.name}\n{f'    {why}' if why else ''}", flush=True)
+    print(f"{found} of {len(sample)} changes were found")
+
+
+if __name__ == "__main__":
+    main()
