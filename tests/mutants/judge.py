@@ -52,12 +52,14 @@ def offset(text: str, position: dict[str, int]) -> int:
 
 
 def parse(number: int, listed: dict[str, Any], source: Path) -> Mutant | None:
-    """Returns None for a change to a constant or a planted bug, which no run can select."""
+    """Returns None for a change to a planted bug, and for one that cannot be selected at run time."""
     text = (source / listed["file"]).read_text()
     function = listed["function"]
     start, end = (offset(text, listed["span"][side]) for side in ("start", "end"))
     line = text.splitlines()[listed["span"]["start"]["line"] - 1]
     if function is None or re.search("planted|is_active|is_flushed", listed["name"] + line):
+        return None
+    if listed["genre"] == "FnValue" and "impl " in function["return_type"]:
         return None
     first, last = (offset(text, function["span"][side]) for side in ("start", "end"))
     signature = re.compile(r"(const )?fn \w+[^{]*\{").search(text, first)
@@ -147,7 +149,8 @@ def main() -> None:
     arguments = parser.parse_args()
 
     original, copy = Path.cwd(), arguments.folder / "source"
-    shutil.copytree(original, copy, ignore=shutil.ignore_patterns("target", ".git"), symlinks=True, dirs_exist_ok=True)
+    shutil.rmtree(copy, ignore_errors=True)
+    shutil.copytree(original, copy, ignore=shutil.ignore_patterns("target", ".git"), symlinks=True)
     files = [f"--file={folder}" for folder in FOLDERS]
     listed = json.loads(subprocess.check_output([arguments.cargo_mutants, "mutants", "--list", "--json", *files]))
     random.Random(arguments.seed).shuffle(listed)

@@ -54,7 +54,8 @@ pub enum Query {
         page_token: Text,
         after: Option<Text>,
     },
-    /// The response names no order, so `order` records the one that holds the code.
+    /// The response names neither an order nor a log index. So `order` records the one that holds
+    /// the code, and only a stamp whose state is final is checked.
     CheckStamp {
         code: Text,
         document: Digest,
@@ -80,7 +81,7 @@ pub enum Query {
 impl Query {
     /// Whether the protocol gives its response a read index.
     pub(crate) const fn has_read_index(&self) -> bool {
-        !matches!(self, Self::GetStampQr { .. } | Self::ListEvents { .. })
+        !matches!(self, Self::CheckStamp { .. } | Self::GetStampQr { .. } | Self::ListEvents { .. })
     }
 
     pub(crate) const fn is_stale(&self) -> bool {

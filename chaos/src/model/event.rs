@@ -79,6 +79,9 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
         }
         (_, Answer::Reversed(reversed)) => Event::PaymentReversed(wire::payment_reversed_message(reversed)),
         (_, Answer::TransferFailed(failed)) => Event::TransferFailed(wire::transfer_failed_message(failed)),
+        (Request::RotateSerialKey { from, to }, _) => {
+            Event::SerialKeyRotated(admin::SerialKeyRotation { from_key_check: from.to_string(), to_key_check: to.to_string() })
+        }
         (_, Answer::StepTaken | Answer::Claimed { .. }) => Event::RefundStep(wire::refund_command_message(request)?),
         (Request::Refund { payment, step }, Answer::RefundSettled) => match &**step {
             RefundStep::RecordPayout(RecordPayout { reference, amount: Some(Amount::AmountIdr(idr)), .. }) => {
@@ -96,9 +99,6 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
             void_refund_percent: *void_refund_percent,
             void_window_ms: *void_window_ms,
         }),
-        (Request::RotateSerialKey { from, to }, _) => {
-            Event::SerialKeyRotated(admin::SerialKeyRotation { from_key_check: from.to_string(), to_key_check: to.to_string() })
-        }
         _ => return None,
     })
 }

@@ -14,6 +14,9 @@ const BUCKETS: u64 = 192;
 /// The fewest log indexes per bucket. Narrower buckets would be nearly empty.
 const WIDTH_MIN: u64 = 4_096;
 
+/// The index of a read that has none, and whose answer holds until the end of the log.
+pub(crate) const AT_THE_END: u64 = u64::MAX;
+
 /// A read with its read index.
 #[derive(Debug)]
 pub struct ReadAt {
@@ -70,7 +73,8 @@ impl IndexBuckets {
         {
             self.feed_pages.push(FeedPage { op: op.id(), start_time_ms, events: events.clone(), has_more: *has_more });
         }
-        let Some(index) = read.read_index else { return };
+        let is_final = matches!(&op.invoke.request, Request::Query(query) if matches!(**query, Query::CheckStamp { .. }));
+        let Some(index) = read.read_index.or(is_final.then_some(AT_THE_END)) else { return };
         self.put_at(&ReadAt { index, op: op.id(), request: op.invoke.request.clone(), read: read.clone() });
     }
 

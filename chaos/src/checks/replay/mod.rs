@@ -26,7 +26,8 @@ use self::refund_pages::RefundPages;
 use self::sharding::CommandSorter;
 use self::watch_stream::WatchCheck;
 use super::Finding;
-use crate::checks::evidence::reads::ReadAt;
+use crate::checks::case::log_is_short;
+use crate::checks::evidence::reads::{AT_THE_END, ReadAt};
 use crate::checks::evidence::{Evidence, Expiry, Parts, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
@@ -193,7 +194,11 @@ impl Replay {
         replay.present_states.merge(feed.finish(log.last_index()));
         let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
-        while let Some(read) = reads.next_of_all()? {
+        let is_whole = !log_is_short(evidence);
+        while let Some(mut read) = reads.next_of_all()? {
+            if read.index == AT_THE_END && is_whole {
+                (read.index, read.read.ledger_time_ms) = (log.last_index(), ledger.now_ms);
+            }
             if read.index > log.last_index() {
                 replay.reads_beyond += 1;
             } else {
