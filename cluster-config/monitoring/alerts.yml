@@ -487,7 +487,7 @@ groups:
           sum by (cluster, job) (
             increase(stampede_admission_shed_total{class="confirmation"}[5m])
             or label_replace(increase(stampede_admission_not_in_time_total{class="confirmation"}[5m]), "end", "late", "", "")
-              and on (cluster, job) count_over_time((sum by (cluster, job) (rate(stampede_admission_not_in_time_total{class="confirmation"}[2m])) > 0)[30m:1m]) >= 5
+              unless on (cluster, job) sum_over_time((sum by (cluster, job) (rate(stampede_admission_not_in_time_total{class="confirmation"}[2m])) > bool 0)[30m:1m]) < 5
             or increase(stampede_webhook_turned_away_total[5m])
             or label_replace(increase(stampede_webhook_made_room_total[5m]), "end", "given up", "", "")
           ) > 0
@@ -587,7 +587,7 @@ groups:
               and cluster:stampede_calls_valid:rate6h > 0.05
             )
           )
-          and count_over_time((cluster:stampede_calls_failed:ratio_rate2m > 6 * 0.0005)[30m:1m]) >= 5
+          unless sum_over_time((cluster:stampede_calls_failed:ratio_rate2m > bool 6 * 0.0005)[30m:1m]) < 5
         labels:
           severity: critical
         annotations:
@@ -629,7 +629,7 @@ groups:
               and cluster:stampede_writes:rate6h > 0.05
             )
           )
-          and count_over_time((cluster:stampede_writes_slow:ratio_rate2m > 6 * 0.01)[30m:1m]) >= 5
+          unless sum_over_time((cluster:stampede_writes_slow:ratio_rate2m > bool 6 * 0.01)[30m:1m]) < 5
         labels:
           severity: critical
         annotations:
@@ -671,7 +671,7 @@ groups:
               and cluster:stampede_issues:rate6h > 0.05
             )
           )
-          and count_over_time((cluster:stampede_issues_slow:ratio_rate2m > 6 * 0.001)[30m:1m]) >= 5
+          unless sum_over_time((cluster:stampede_issues_slow:ratio_rate2m > bool 6 * 0.001)[30m:1m]) < 5
         labels:
           severity: critical
         annotations:

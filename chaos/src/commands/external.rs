@@ -47,11 +47,18 @@ impl DrilledCluster {
             say!("nothing was undone; to undo the faults of that drill too, pass --force");
             return Ok(Exit::Inconclusive);
         }
+        let mut is_any_left = false;
         for leftover in self.discovered.iter().flat_map(|found| &found.leftovers) {
-            leftover.undo()?;
-            say!("healed   {}", leftover.what);
+            match leftover.undo() {
+                Ok(()) => say!("healed   {}", leftover.what),
+                Err(error) => {
+                    is_any_left = true;
+                    say!("LEFT     {}: {error:#}", leftover.what);
+                }
+            }
         }
-        heal_and_print(folder, &self.file.confirmed())
+        let of_runs = heal_and_print(folder, &self.file.confirmed())?;
+        Ok(if is_any_left { Exit::Residue } else { of_runs })
     }
 
     /// Lists the running drill and the faults that the platform shows, and changes nothing.

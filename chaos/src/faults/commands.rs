@@ -52,7 +52,8 @@ impl Injection<'_> {
     pub(super) async fn impair_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let links = self.cluster.links().context("the cluster file has no commands.impair and commands.restore")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions = partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        // Either kind impairs only the links of its one target.
+        let directions = partitions::directions(FaultKind::SlowLeader, self.fault.choice, &target::nodes(targets), &all);
         let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         record(FaultStage::Injected)?;
         links.impair(&directions, &self.fault.impairment(), self.fault.lasts()).await?;

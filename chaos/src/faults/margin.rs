@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::history::{NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
-use crate::scenario::Guards;
+use crate::scenario::{FaultKind, Guards};
 
 /// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
 /// fault waits for its targets.
@@ -23,7 +23,7 @@ pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Targete
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
         let healthy = healthy_nodes(&cluster.statuses().await);
-        let left = remaining_count(&healthy, aimed);
+        let left = remaining_count(&healthy, aimed, cluster.links().is_some());
         if left >= usize::from(needed) {
             return None;
         }
@@ -49,9 +49,11 @@ fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     statuses.iter().filter(|(_, status)| takes_part(status)).map(|(node, _)| *node).collect()
 }
 
-/// How many healthy nodes remain with all the faults active.
-fn remaining_count(healthy: &BTreeSet<u16>, aimed: &[TargetedFault<'_>]) -> usize {
-    let takes_away = aimed.iter().filter(|one| one.fault.kind.takes_away());
+/// How many healthy nodes remain with all the faults active. In an external cluster, a node with
+/// impaired links does not count, because they may be too bad for it to take part.
+fn remaining_count(healthy: &BTreeSet<u16>, aimed: &[TargetedFault<'_>], is_external: bool) -> usize {
+    let impairs = |kind| is_external && matches!(kind, FaultKind::SlowLeader | FaultKind::LossyLinks);
+    let takes_away = aimed.iter().filter(|one| one.fault.kind.takes_away() || impairs(one.fault.kind));
     let away: BTreeSet<u16> = takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
     healthy.difference(&away).count()
 }
@@ -64,7 +66,6 @@ mod tests {
     use crate::faults::plan::PlannedFault;
     use crate::faults::target::Target;
     use crate::proto::admin::{NodeRole as WireRole, RepairStatus};
-    use crate::scenario::FaultKind;
     use crate::scenario::Parameters;
 
     fn status(node: u16, role: WireRole, hears_leader: bool, draining: bool) -> (u16, GetStatusResponse) {
@@ -109,13 +110,14 @@ mod tests {
                     targets: nodes.iter().map(target).collect(),
                 })
                 .collect();
-            remaining_count(&there.iter().copied().collect(), &aimed)
+            remaining_count(&there.iter().copied().collect(), &aimed, true)
         };
         let (pause, mute, kill) = (FaultKind::PauseLeader, FaultKind::MuteLeader, FaultKind::KillFollower);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1])]), 2);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (mute, &[1])]), 2, "one node, twice");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (kill, &[2])]), 1);
         assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is already unhealthy");
+        assert_eq!(left_by(&[1, 2], &[(FaultKind::LossyLinks, &[1])]), 1, "an external node with lossy links");
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::LoseTailInOutage, &[1, 2, 3])]), 0);

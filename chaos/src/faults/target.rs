@@ -52,7 +52,11 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
 }
 
 /// Like [`choose`], but a change of program goes to a node that has the other one, the leader last.
+/// In an external cluster only the leader's links are lossy, so that a majority keeps sound ones.
 fn choose_in(cluster: &Cluster, fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
+    if fault.kind == FaultKind::LossyLinks && cluster.links().is_some() {
+        return choose(&PlannedFault { kind: FaultKind::SlowLeader, ..*fault }, statuses);
+    }
     if fault.kind.effect() != FaultEffect::ChangesPrograms || leader(statuses).is_none() {
         return choose(fault, statuses);
     }

@@ -57,7 +57,9 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         let is_described = matches!(request, Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment))
             && evidence.loss.as_ref().is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
         let has_no_call = same().next().is_none();
-        let is_checked_elsewhere = (has_no_call || case.lot.derived.contains(&place)) && is_of_document_buyer(case, request);
+        let may_be_of_sealer = has_no_call && !evidence.facts.required_documents.is_empty();
+        let is_checked_elsewhere =
+            (may_be_of_sealer || case.lot.derived.contains(&place)) && is_of_document_buyer(case, request);
         if is_described || is_checked_elsewhere || (has_no_call && is_of_paying_provider(case, request)) {
             continue;
         }

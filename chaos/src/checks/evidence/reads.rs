@@ -33,6 +33,7 @@ coded_struct! {
 /// A response of the event feed, which has no read index.
 pub(crate) struct FeedPage {
     pub(crate) op: u64,
+    pub(crate) invoked_ns: u64,
     pub(crate) start_time_ms: i64,
     pub(crate) events: Vec<EventSeen>,
     pub(crate) has_more: bool,
@@ -71,7 +72,13 @@ impl IndexBuckets {
         if let (Request::Query(query), ReadAnswer::Report(report)) = (&op.invoke.request, &read.answer)
             && let (&Query::ListEvents { start_time_ms, .. }, Report::Events { events, has_more }) = (&**query, &**report)
         {
-            self.feed_pages.push(FeedPage { op: op.id(), start_time_ms, events: events.clone(), has_more: *has_more });
+            self.feed_pages.push(FeedPage {
+                op: op.id(),
+                invoked_ns: op.invoke.at_ns,
+                start_time_ms,
+                events: events.clone(),
+                has_more: *has_more,
+            });
         }
         let is_final = matches!(&op.invoke.request, Request::Query(query) if matches!(**query, Query::CheckStamp { .. }));
         let Some(index) = read.read_index.or(is_final.then_some(AT_THE_END)) else { return };

@@ -7,55 +7,72 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use crate::checks::Finding;
+use crate::checks::case::CommitProgress;
 use crate::checks::evidence::reads::FeedPage;
 use crate::history::{EventSeen, Place, wire};
 use crate::model::{Ledger, LoggedCommand, Reply};
+use crate::util::hash::Map;
 
+struct Page {
+    op: u64,
+    start_time_ms: i64,
+    /// Those that the model has yet to give.
+    events: VecDeque<EventSeen>,
+    /// The page claims to end the feed, so it has every event up to this log index.
+    complete_through: Option<u64>,
+}
+
+#[derive(Default)]
 pub(super) struct FeedCheck {
     /// Latest start first.
-    waiting: Vec<FeedPage>,
-    /// The ops whose start has passed, with their events that the model has yet to give.
-    open: Vec<(u64, VecDeque<EventSeen>)>,
+    waiting: Vec<Page>,
+    /// Those whose start has passed.
+    open: Vec<Page>,
     finding: Finding,
 }
 
 impl FeedCheck {
-    pub(super) fn new(mut pages: Vec<FeedPage>) -> Self {
-        let mut finding = Finding::default();
-        for page in pages.iter().filter(|page| page.events.is_empty() && !page.has_more) {
-            finding.violated(&[page.op], None, || "the feed ended before an event that had been acknowledged".into());
+    /// `shown` has the time at which each log index was first known to be committed.
+    pub(super) fn new(pages: Vec<FeedPage>, shown: &Map<u64, u64>) -> Self {
+        if pages.is_empty() {
+            return Self::default();
         }
-        pages.sort_by_key(|page| Reverse(page.start_time_ms));
-        Self { waiting: pages, open: Vec::new(), finding }
+        let progress = CommitProgress::of(shown);
+        let page = |FeedPage { op, invoked_ns, start_time_ms, events, has_more }| {
+            let events = events.into_iter().filter(|event: &EventSeen| !event.account.is_empty()).collect();
+            Page { op, start_time_ms, events, complete_through: (!has_more).then(|| progress.before(invoked_ns)) }
+        };
+        let mut waiting: Vec<Page> = pages.into_iter().map(page).collect();
+        waiting.sort_by_key(|page| Reverse(page.start_time_ms));
+        Self { waiting, ..Self::default() }
     }
 
     /// Takes each command in log order, right after `ledger` has executed it.
     pub(super) fn command(&mut self, ledger: &Ledger, place: Place, command: &LoggedCommand, reply: &Reply) {
         while let Some(page) = self.waiting.pop_if(|page| page.start_time_ms <= ledger.now_ms) {
-            let events: VecDeque<_> = page.events.into_iter().filter(|event| !event.account.is_empty()).collect();
-            self.open.extend((!events.is_empty()).then_some((page.op, events)));
+            self.open.push(page);
         }
         if self.open.is_empty() {
             return;
         }
         for event in ledger.portal_events(place, command, reply).iter().filter(|event| !event.account_id.is_empty()) {
             let expected = wire::accounts::event(event);
-            self.open.retain_mut(|(op, events)| {
-                let seen = events.pop_front();
+            self.open.retain_mut(|page| {
+                let seen = page.events.pop_front();
+                let is_due = seen.is_some() || page.complete_through.is_some_and(|index| place.log_index <= index);
                 self.finding.checked += 1;
-                if seen != expected {
+                if is_due && seen != expected {
                     let text = || format!("the log gives the event {expected:?}; the feed had {seen:?}");
-                    self.finding.violated(&[*op], Some(place.log_index), text);
+                    self.finding.violated(&[page.op], Some(place.log_index), text);
                 }
-                seen == expected && !events.is_empty()
+                is_due && seen == expected
             });
         }
     }
 
     /// `last_index` is that of the exported log.
     pub(super) fn finish(mut self, last_index: u64) -> Finding {
-        let unopened = self.waiting.into_iter().map(|page| (page.op, page.events.into()));
-        for (op, events) in self.open.into_iter().chain(unopened) {
+        for Page { op, events, .. } in self.open.into_iter().chain(self.waiting) {
             match events.front() {
                 Some(event) if event.place.log_index > last_index => {
                     self.finding.doubt(1, "events are beyond the exported log")
@@ -76,7 +93,10 @@ mod tests {
     /// Three orders are paid, at the times 10, 20 and 30. Returns their events, and the number of
     /// violations in `pages`.
     fn replay(pages: Vec<FeedPage>) -> (Vec<EventSeen>, u64) {
-        let (series, mut check, mut ledger, mut events) = (*b"A24", FeedCheck::new(pages), Ledger::default(), Vec::new());
+        // The second payment was acknowledged before any page was asked for.
+        let shown = [(5, 0)].into_iter().collect();
+        let (series, mut check, mut ledger, mut events) =
+            (*b"A24", FeedCheck::new(pages, &shown), Ledger::default(), Vec::new());
         let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10, payment_window_ms: 50 };
         let sales = [10, 20, 30].into_iter().flat_map(|nth: u8| {
             let (order, payment) = ([nth; 16], PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() });
@@ -97,9 +117,9 @@ mod tests {
         let (events, _) = replay(Vec::new());
         let violations = |start_time_ms, shown: &[usize]| {
             let events = shown.iter().map(|at| events[*at].clone()).collect();
-            replay(vec![FeedPage { op: 1, start_time_ms, events, has_more: false }]).1
+            replay(vec![FeedPage { op: 1, invoked_ns: 1, start_time_ms, events, has_more: false }]).1
         };
-        assert_eq!([violations(20, &[1, 2]), violations(5, &[0])], [0, 0]);
+        assert_eq!([violations(20, &[1, 2]), violations(5, &[0, 1]), violations(5, &[0])], [0, 0, 1]);
         for wrong in [&[0, 1][..], &[2], &[1, 1], &[1, 2, 2], &[]] {
             assert_eq!(violations(20, wrong), 1, "{wrong:?}");
         }

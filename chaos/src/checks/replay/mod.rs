@@ -152,7 +152,7 @@ impl Replay {
         let scanned: BTreeSet<u64> = evidence.scans.values().map(|scan| scan.header.applied_index).collect();
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
         let mut present = PresentCheck::new(std::mem::take(&mut reads.present_states));
-        let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages));
+        let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages), &evidence.shown);
         if let Some(live) = evidence.facts.live {
             // A lagging node may serve a stale read from before the run, at an unknown ledger time.
             while let Some(read) = reads.next_below(live.first_index)? {
@@ -269,9 +269,9 @@ mod tests {
     #[test]
     fn join_token_entry_advances_ledger_time_but_blank_entry_does_not() {
         let mut ledger = Ledger::default();
-        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut FeedCheck::new(Vec::new())).is_empty());
+        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut FeedCheck::default()).is_empty());
         assert_eq!(ledger.now_ms, 1_000);
-        execute(&mut ledger, 8, 0, Vec::new(), &mut FeedCheck::new(Vec::new()));
+        execute(&mut ledger, 8, 0, Vec::new(), &mut FeedCheck::default());
         assert_eq!(ledger.now_ms, 1_000);
     }
 

@@ -4,7 +4,7 @@
 //! sidecar to exit, and both stay in the pod's description until the pod is replaced.
 
 use std::net::Ipv4Addr;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
@@ -25,6 +25,9 @@ pub enum LinkSidecar {
         terms: Terms,
         peer: String,
         address: Ipv4Addr,
+        /// The Unix time at which it exits at the latest, however late it started.
+        #[arg(long)]
+        until: Option<u64>,
     },
     /// End the sidecar for a peer in this network namespace.
     Stop { peer: String },
@@ -68,8 +71,10 @@ impl LinkSidecar {
     /// The kernel or Kubernetes refuses, or a container does not start or exit in time.
     pub fn execute(&self) -> anyhow::Result<()> {
         match self {
-            Self::Run { terms, peer, address } => {
-                block_on(sidecar::run(peer, *address, terms.netem, Duration::from_secs(terms.seconds.into())))?
+            Self::Run { terms, peer, address, until } => {
+                let seconds = until.map_or(u64::MAX, |until| until.saturating_sub(unix_seconds())).min(terms.seconds.into());
+                ensure!(seconds > 0, "it started after its fault had ended");
+                block_on(sidecar::run(peer, *address, terms.netem, Duration::from_secs(seconds)))?
             }
             Self::Stop { peer } => Ok(block_on(sidecar::stop(peer))??),
             Self::Add { terms, image, link } => link.add(terms, image),
@@ -88,7 +93,8 @@ impl PodLink {
             "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
             "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "MKNOD"]},
         });
-        let args = [COMMAND, "run", &self.to, address, &netem, &seconds];
+        let end = (unix_seconds() + u64::from(terms.seconds)).to_string();
+        let args = [COMMAND, "run", &self.to, address, &netem, &seconds, "--until", &end];
         let name = self.start(json!({"image": image, "args": args, "securityContext": rights}))?;
         until(&format!("the sidecar {name} of {} did not start", self.from), || {
             let state = state(&self.pod(&self.from)?, &name);
@@ -149,6 +155,11 @@ impl PodLink {
     }
 }
 
+#[allow(clippy::disallowed_methods, reason = "a deadline that another machine reads")]
+fn unix_seconds() -> u64 {
+    SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
+}
+
 fn until<T>(failure: &str, mut poll: impl FnMut() -> anyhow::Result<Option<T>>) -> anyhow::Result<T> {
     let end = Instant::now() + limits::SIDECAR_DEADLINE;
     while Instant::now() < end {
@@ -176,11 +187,13 @@ fn state(pod: &Value, container: &str) -> State {
     }
 }
 
-/// The peer and the container of each sidecar that has not exited.
+/// The peer and the container of each sidecar that runs, or may still start in time.
 fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
     pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(move |container| {
         let (args, name) = (&container["args"], container["name"].as_str()?);
-        let is_active = args[0] == COMMAND && args[1] == "run" && state(pod, name) != State::Terminated;
+        let is_too_late = args[7].as_str().and_then(|end| end.parse().ok()).is_some_and(|end: u64| end <= unix_seconds());
+        let may_run = state(pod, name) == State::Running || (state(pod, name) == State::Waiting && !is_too_late);
+        let is_active = args[0] == COMMAND && args[1] == "run" && may_run;
         is_active.then_some((args[2].as_str()?, container))
     })
 }
@@ -207,6 +220,7 @@ mod tests {
             container("b", "stop", "p-1"),
             container("c", "run", "p-2"),
             container("d", "run", "p-3"),
+            json!({"name": "never-pulled", "args": [COMMAND, "run", "p-4", "", "", "", "--until", "1"]}),
             json!({"name": "debugger"}),
         ];
         let pod = json!({

@@ -36,13 +36,16 @@ fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl F
 
 #[test]
 fn stamping_without_a_call_is_left_to_v31_only_if_its_buyer_uses_a_sealer() {
-    let violations = |account: &str| {
+    let violations = |(account, has_sealers): (&str, bool)| {
         let placing = Request::PlaceOrder { order: ORDER, account: account.into(), series: *b"A24", quantity: 1 };
         let reply = Reply { place: at(6), replayed: false, answer: Answer::Stamped { series: *b"A24", number: 1 } };
         let stamping = Command { place: at(6), request: Request::StampDocument { order: ORDER, document: [7; 32] }, reply };
-        caused(Some(call(1, [10, 20], placing, placed())), stamping, None, |_| {}).0
+        caused(Some(call(1, [10, 20], placing, placed())), stamping, None, |evidence| {
+            evidence.facts.required_documents.extend(has_sealers.then(|| ("uploads".to_owned(), 1)));
+        })
+        .0
     };
-    assert_eq!(["account-documents-1", "account-1"].map(violations), [0, 1]);
+    assert_eq!([("account-documents-1", true), ("account-documents-1", false), ("account-1", true)].map(violations), [0, 1, 1]);
 }
 
 #[test]
