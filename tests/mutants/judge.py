@@ -3,7 +3,8 @@
 
 cargo-mutants lists small changes to the ledger's rules and storage. A seeded sample of them is
 compiled into one copy of the source, where a variable selects the change at run time, because a
-build for each would take hours. A change is found if the simulation or `drill.toml` then fails.
+build for each would take hours. A change is found if `drill.toml` or the simulation then fails,
+or else the scenario for its part of the ledger.
 """
 
 import argparse
@@ -29,9 +30,17 @@ pub(crate) fn is_mutant(number: u32) -> bool {{
     *CHOSEN.get_or_init(|| std::env::var("{VARIABLE}").ok()?.parse().ok()) == Some(number)
 }}
 """
-SIMULATION_SEEDS = "6"
-# Several times what either judge takes. A change that makes one hang is found.
-TIMEOUT_S = 90
+SIMULATION_SEEDS = ["1", "2"]
+# The code that only a restore, a portal, a paying gateway or a second clerk reaches, and its scenario.
+SCENARIOS = {
+    "recovery/set_leases|recovery/lost_payout": "restore-from-backup",
+    "commands/recovery/|lowest_issuable|series_with_stock": "lose-majority",
+    "portal/|::endpoint |::quota ": "portal-webhooks",
+    "refund/approval": "certificate-rotation",
+    "refund/attempt|refund/record_payout": "refund-rush",
+}
+# Several times what a run takes. A change that makes one hang is found.
+TIMEOUT_S = 240
 
 
 @dataclass(frozen=True)
@@ -125,16 +134,28 @@ def failure(command: list[str], environment: dict[str, str]) -> str | None:
     return None if process.returncode == 0 else telling[0][:160] if telling else f"exit code {process.returncode}"
 
 
-def judge(number: int | None, programs: dict[str, str], tool: str, run: Path) -> str | None:
-    """Returns how a change was found, or None. Without a number, the code is unchanged."""
-    environment = {VARIABLE: str(number), "SIMULATION_SEEDS": SIMULATION_SEEDS}
-    if why := failure([programs["simulation"], "seeds::", "ledger::"], environment):
-        return f"simulation: {why}"
+def drill(scenario: str, number: int | None, programs: dict[str, str], tool: str, run: Path) -> str | None:
+    """Returns why a drill failed, or None. Without a number, the code is unchanged."""
     shutil.rmtree(run, ignore_errors=True)
-    scenario = str(Path(__file__).with_name("drill.toml"))
     options = ["--seed", "1", "--fail-on", "safety", "--node-binary", programs["stampede"], "--out", str(run)]
-    why = failure([tool, "run", scenario, *options], environment)
-    return why and f"drill: {why}"
+    why = failure([tool, "run", scenario, *options], {VARIABLE: str(number)})
+    return why and f"{Path(scenario).name}: {why}"
+
+
+def judge(number: int | None, programs: dict[str, str], tool: str, run: Path) -> str | None:
+    """Returns how the short drill or the simulation failed, or None."""
+    if why := drill(str(Path(__file__).with_name("drill.toml")), number, programs, tool, run):
+        return why
+    for seed in SIMULATION_SEEDS:
+        environment = {VARIABLE: str(number), "STAMPEDE_SIM_SEED": seed}
+        if why := failure([programs["simulation"], "one_seed", "--ignored"], environment):
+            return f"simulation: {why}"
+    return None
+
+
+def scenario_for(mutant: Mutant) -> str | None:
+    """Returns None if the short drill can reach the change."""
+    return next((scenario for pattern, scenario in SCENARIOS.items() if re.search(pattern, mutant.name)), None)
 
 
 def main() -> None:
@@ -163,6 +184,8 @@ def main() -> None:
         sys.exit(f"the unchanged code fails, so a failure would prove nothing: {why}")
     for mutant in sample:
         why = judge(mutant.number, programs, arguments.tool, run)
+        if not why and (scenario := scenario_for(mutant)):
+            why = drill(scenario, mutant.number, programs, arguments.tool, run)
         found += why is not None
         print(f"{'found   ' if why else 'SURVIVED'} {mutant.number:3} {mutant.name}\n{f'    {why}' if why else ''}", flush=True)
     print(f"{found} of {len(sample)} changes were found")

@@ -14,6 +14,10 @@ use crate::scenario::merge;
 
 /// Relative to the node's directory, or to its own disk.
 pub(super) const DATA_DIRECTORY: &str = "data";
+/// The name of the backup target in its storage folder.
+pub(super) const TARGET: &str = "target";
+/// The name of a survivor's data directory once it is moved aside.
+pub(super) const SURVIVOR: &str = "survivor";
 
 /// All nodes stop together at the end, so the last leader has no successor and need not wait long
 /// for one.

@@ -16,7 +16,7 @@ use tokio::runtime::Handle;
 
 use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
-use super::{Binaries, config, restore};
+use super::{Binaries, config};
 use crate::history::RunFolder;
 use crate::host::disk::Disk;
 use crate::host::network::Namespace;
@@ -210,7 +210,7 @@ async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, u
 pub fn remove_data(folder: &RunFolder) -> io::Result<()> {
     for entry in std::fs::read_dir(folder.nodes())? {
         let directory = entry?.path();
-        for data in [config::DATA_DIRECTORY, restore::SURVIVOR, restore::TARGET].map(|name| directory.join(name)) {
+        for data in [config::DATA_DIRECTORY, config::SURVIVOR, config::TARGET].map(|name| directory.join(name)) {
             if data.is_dir() {
                 std::fs::remove_dir_all(data)?;
             }

@@ -106,10 +106,9 @@ impl Cluster {
         folder: &RunFolder,
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
-        let root = folder.root().canonicalize()?;
+        let (root, claim) = (folder.root().canonicalize()?, ports::claim(scenario.cluster.nodes)?);
         let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog = Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
-        let claim = ports::claim(scenario.cluster.nodes)?;
         let member = |(ports, id)| config::Member { id, host: network::host(scenario.network.back_end, id), ports };
         let members: Vec<config::Member> = claim.ports.iter().copied().zip(1..).map(member).collect();
         let network = match scenario.needs_network() {

@@ -41,7 +41,8 @@ impl Injection<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
-            if node.arm(Some(point)).await.is_err() {
+            // A busy node may reach the point before its response has left.
+            if node.arm(Some(point)).await.is_err() && !has_aborted_at(node, point).await? {
                 node.will_go_on();
                 if !node.is_running() {
                     problems.push(format!("node {} exited unexpectedly before its crash point could be armed", target.node));
@@ -186,6 +187,11 @@ fn logged_crash_point(log_tail: &str, point: CrashPoint) -> bool {
     const LINES: usize = 3;
     let said = format!("crash point {}", point.name());
     log_tail.lines().rev().take(LINES).any(|line| line == said)
+}
+
+async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> {
+    let exit = node.wait_down(limits::KILL_DEADLINE).await;
+    Ok(exit.is_some_and(|exit| exit.signal == Some(SIGABRT)) && logged_crash_point(&node.last_words()?, point))
 }
 
 /// Returns whether the process aborted at `point`. The process is gone either way.

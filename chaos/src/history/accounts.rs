@@ -3,8 +3,7 @@
 //! None of them belongs to one order, so the checker keeps them in its first shard.
 
 use super::observed::{OrderState, RefundSeen};
-use super::record::Consistency;
-use super::values::{Digest, OrderId, PaymentName, Place, SeriesCode, Text};
+use super::values::{Consistency, Digest, OrderId, PaymentName, Place, SeriesCode, Text};
 use crate::proto::admin::RefundPolicy;
 
 /// A write about a document. An empty reference is none.

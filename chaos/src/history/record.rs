@@ -12,7 +12,7 @@ use super::live::RealTotals;
 use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
 use super::refunds::{RefundStep, TransferFailed};
-pub use super::values::{Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
+pub use super::values::{Consistency, Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
 use crate::proto::admin::RefundPolicy;
 use crate::proto::v1::PresentState;
 
@@ -112,12 +112,6 @@ pub struct Invoke {
     /// The number of the batch call that carried the command, counted from 1. 0 for a unary call.
     pub batch: u64,
     pub request: Request,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Consistency {
-    Linearizable,
-    Stale,
 }
 
 /// The complete request. Two requests are the same exactly if these values are equal.

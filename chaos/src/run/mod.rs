@@ -239,7 +239,7 @@ async fn prepare(
 }
 
 /// The wall-clock time, for names and ids only. Everything that is checked uses the run's clock.
-#[expect(clippy::disallowed_methods, reason = "the tool's one reader of the wall clock")]
+#[expect(clippy::disallowed_methods, reason = "names and ids need the wall clock")]
 #[must_use]
 pub fn wall_clock() -> SystemTime {
     SystemTime::now()

@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 use super::incidents::Reversal;
 use super::method::Method;
 use crate::client::{Gateway, Transport};
-use crate::history::payments::SECOND_ID_SUFFIX;
+use crate::history::wire::SECOND_ID_SUFFIX;
 use crate::history::{Consistency, OrderId, PaymentDetails, PaymentName, Purpose, Request};
 use crate::model::order_text;
 use crate::scenario::Scenario;

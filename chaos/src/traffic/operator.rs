@@ -1,12 +1,12 @@
-//! The operator's calls: opening the series, setting a policy, and rotating the serial key.
+//! The operator's calls: opening the series, setting policies, and rotating the serial key.
 
 use anyhow::{Context, bail};
 
 use crate::client::Transport;
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
+use crate::proto::admin::RefundPolicy;
 use crate::scenario::{Policy, Series, Span};
 use crate::traffic::Workload;
-use crate::traffic::incidents::UNARY;
 use crate::traffic::retry::RetryableCall;
 
 /// The operator's session. Those of buyers start at 1.
@@ -47,10 +47,26 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
     send(market, Purpose::Traffic, Request::GetPolicy).await.map(drop)
 }
 
+/// Sets a refund policy that leaves all refunds to the clerk, between versions that must be refused.
+pub(crate) async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
+    use Purpose::{Conflict, Duplicate, Traffic};
+    if !market.client.finds_refund_service().await {
+        return Ok(());
+    }
+    for (purpose, version, daily_cap_idr) in
+        [(Conflict, 3, 1), (Traffic, 1, 1), (Duplicate, 1, 1), (Conflict, 1, 2), (Conflict, 3, 1), (Traffic, 2, 2)]
+    {
+        let set = Request::SetRefundPolicy(RefundPolicy { version, daily_cap_idr, ..RefundPolicy::default() });
+        market.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
+    }
+    Ok(())
+}
+
 /// Rotates the serial key and repeats that, and tries to return to the `old` key.
 pub(crate) async fn rotate_serial_key(market: &Workload, old: &str, new: &str) -> Result<(), HistoryClosed> {
     for (purpose, from, to) in [(Purpose::Traffic, old, new), (Purpose::Duplicate, old, new), (Purpose::Conflict, new, old)] {
-        market.insist(purpose, Request::RotateSerialKey { from: from.into(), to: to.into() }, UNARY).await?;
+        let rotate = Request::RotateSerialKey { from: from.into(), to: to.into() };
+        market.insist(purpose, rotate, Transport::Unary { deadline_on_wire: false }).await?;
     }
     Ok(())
 }

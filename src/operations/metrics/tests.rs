@@ -1,5 +1,7 @@
 //! Tests of a fresh node's metrics page, and the generator of `metrics.md`.
 
+mod outages;
+
 use std::sync::Arc;
 
 use super::*;
@@ -7,7 +9,7 @@ use crate::domain::Rupiah;
 use crate::domain::payment::method::PaymentMethod;
 use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::status::{Payer, RefundState};
-use crate::operations::health::tests::{healthy, in_repair, member};
+use crate::operations::health::tests::{healthy, in_repair};
 use crate::proto::storage::{Fork, Repair, RepairCause};
 use crate::storage::DueTotal;
 
@@ -233,39 +235,6 @@ fn refund_metrics_show_the_totals_and_the_survey() {
         r#"stampede_refund_window_left_seconds{method="qris"} 30.0"#,
     ];
     assert_eq!(page.lines().filter(is_set).filter(|line| !is_inner_bucket(line)).collect::<Vec<_>>(), expected);
-}
-
-#[test]
-fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
-    let lag = |matched, heard| {
-        let peer = crate::consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
-        consensus::replication_lag(&NodeStatus { role: crate::consensus::Role::Leader, members: vec![peer], ..healthy() }, 3)
-    };
-    let lags = [lag(None, false), lag(Some(7), false), lag(None, true)];
-    assert_eq!(lags.map(|lag| lag.to_string()), ["NaN", "3", "10"], "dead before the election, dead since, empty");
-}
-
-#[test]
-fn drill_metrics_count_only_the_unary_client_calls_of_drills() {
-    #[derive(Debug)]
-    struct Calls(Arc<CallMetrics>);
-    impl Collector for Calls {
-        fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-            calls::encode(&mut Page::new(encoder), &self.0)
-        }
-    }
-    let calls = CallMetrics::new();
-    calls.place_order.start().end(tonic::Code::Internal);
-    calls.of_drills().scan_ledger.start().end(tonic::Code::Ok);
-    calls.of_drills().place_order.start().end(tonic::Code::Unavailable);
-    calls.of_drills().record_payment.start().end(tonic::Code::Unavailable);
-    let (mut registry, mut page) = (Registry::default(), String::new());
-    registry.register_collector(Box::new(Calls(calls)));
-    text::encode(&mut page, &registry).unwrap();
-    let mut handled = series(&page, "stampede_drill_ledger_handled_total");
-    handled.retain(|line| !line.ends_with(" 0"));
-    assert_eq!(handled, [r#"{grpc_code="Unavailable"} 2"#]);
-    assert_eq!(series(&page, "stampede_drill_ledger_handling_seconds_count"), ["2"]);
 }
 
 #[test]

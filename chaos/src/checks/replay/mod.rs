@@ -28,7 +28,7 @@ use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::checks::case::log_is_short;
 use crate::checks::evidence::reads::{AT_THE_END, ReadAt};
-use crate::checks::evidence::{Evidence, Expiry, Parts, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
+use crate::checks::evidence::{Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
@@ -140,7 +140,7 @@ impl Replay {
     fn execute(
         evidence: &Evidence,
         entries: impl Iterator<Item = io::Result<(u64, Entry)>>,
-        reads: &mut crate::checks::evidence::Reads,
+        reads: &mut Reads,
         (scans, links): (&mut ScanSorter, &ShardKeys),
         codes: &SerialCodes,
         mut handed: BatchSender,
@@ -194,20 +194,32 @@ impl Replay {
         replay.present_states.merge(feed.finish(log.last_index()));
         let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
-        let is_whole = !log_is_short(evidence);
+        replay.check_last_reads(evidence, &mut ledger, reads, codes)?;
+        // Freeing millions of records takes a second, so do it in the background.
+        std::thread::spawn(move || drop(ledger));
+        Ok(replay)
+    }
+
+    /// Checks the reads at the end of the log, and counts those beyond it.
+    fn check_last_reads(
+        &mut self,
+        evidence: &Evidence,
+        ledger: &mut Ledger,
+        reads: &mut Reads,
+        codes: &SerialCodes,
+    ) -> io::Result<()> {
+        let (log, is_whole) = (&evidence.log, !log_is_short(evidence));
         while let Some(mut read) = reads.next_of_all()? {
             if read.index == AT_THE_END && is_whole {
                 (read.index, read.read.ledger_time_ms) = (log.last_index(), ledger.now_ms);
             }
             if read.index > log.last_index() {
-                replay.reads_beyond += 1;
+                self.reads_beyond += 1;
             } else {
-                replay.check_read(&mut ledger, &read, codes);
+                self.check_read(ledger, &read, codes);
             }
         }
-        // Freeing millions of records takes a second, so do it in the background.
-        std::thread::spawn(move || drop(ledger));
-        Ok(replay)
+        Ok(())
     }
 
     #[must_use]
@@ -216,12 +228,15 @@ impl Replay {
     }
 
     fn check_read(&mut self, ledger: &mut Ledger, read: &ReadAt, codes: &SerialCodes) {
-        if matches!(read.request, Request::Query(_)) {
-            ledger.index_accounts();
-        }
         self.reads_checked += 1;
         let resumed = self.pages.resume(ledger, read);
-        if let Some(fault) = reads::mismatch(ledger, resumed.as_ref().unwrap_or(&read.request), &read.read, codes) {
+        let fault = if let Request::Query(query) = &read.request {
+            ledger.index_accounts();
+            queries::mismatch(ledger, query, &read.read.answer, codes).or_else(|| reads::time_mismatch(ledger, &read.read))
+        } else {
+            reads::mismatch(ledger, resumed.as_ref().unwrap_or(&read.request), &read.read, codes)
+        };
+        if let Some(fault) = fault {
             self.read_faults.push((read.op, read.index, fault));
             self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
         }

@@ -3,7 +3,7 @@
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::differences::{order_difference, policy_difference, whole_refund_difference};
-use super::{lists, queries};
+use super::lists;
 use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request, SeriesCode};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Issued, Ledger, Order, Serial, order_text, series_text};
@@ -28,7 +28,6 @@ pub(crate) fn mismatch(ledger: &Ledger, request: &Request, read: &Read, codes: &
             .or_else(|| lists::orders_mismatch(ledger, list, orders, !next_page_token.is_empty())),
         (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => index_mismatch(list.as_of, read)
             .or_else(|| lists::payments_mismatch(ledger, list, payments, !next_page_token.is_empty())),
-        (Request::Query(query), answer) => queries::mismatch(ledger, query, answer, codes),
         _ => Some("the response is of a different kind than the request".into()),
     };
     fault.or_else(|| time_mismatch(ledger, read))
@@ -42,7 +41,7 @@ fn index_mismatch(as_of: Option<u64>, read: &Read) -> Option<String> {
 
 /// Checks the ledger's time at the read's index. *Not found* is an error on the wire and carries no
 /// time.
-fn time_mismatch(ledger: &Ledger, read: &Read) -> Option<String> {
+pub(super) fn time_mismatch(ledger: &Ledger, read: &Read) -> Option<String> {
     let carries_none = read.answer == ReadAnswer::Absent && read.ledger_time_ms == 0;
     let (shown, is) = (read.ledger_time_ms, ledger.now_ms);
     (!carries_none && shown != is).then(|| format!("the ledger's time was reported as {shown}, but was {is}"))

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use tokio::process::Command;
 use toml::Table;
 
+use super::config::{self, SURVIVOR, TARGET};
 use super::member_commands::{run_command, run_to_end, tls_arguments};
 use super::{Cluster, Node};
 use crate::history::Announcement;
@@ -22,12 +23,8 @@ use crate::scenario::{DisasterKind, Scenario, merge};
 
 pub(crate) use spare::Spare;
 
-/// The name of the backup target in its storage folder.
-pub(super) const TARGET: &str = "target";
 /// The folder of a target's audit segments.
 const ARCHIVE: &str = "audit";
-/// The name of a survivor's data directory once it is moved aside.
-pub(super) const SURVIVOR: &str = "survivor";
 
 /// A folder beside those of the nodes, which stands for a volume with a backup target.
 #[derive(Debug, Clone, Copy)]
@@ -244,7 +241,7 @@ impl Node {
     /// Gives the node a second serial key from its next start on.
     pub(crate) fn add_serial_key(&self, seed: u64) -> anyhow::Result<()> {
         let path = self.local()?.files.directory.join("serial-2.key");
-        std::fs::write(&path, super::config::serial_key(seed)).with_context(|| format!("writing {}", path.display()))?;
+        std::fs::write(&path, config::serial_key(seed)).with_context(|| format!("writing {}", path.display()))?;
         let path = path.display().to_string();
         self.reconfigure(&toml::toml! { serials.more_key_files = [path] })
     }

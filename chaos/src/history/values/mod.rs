@@ -15,6 +15,12 @@ pub type SeriesCode = [u8; 3];
 /// SHA-256 of a document.
 pub type Digest = [u8; 32];
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Consistency {
+    Linearizable,
+    Stale,
+}
+
 /// Identifies one call, or one command of a batch. Unique within a run, and counted from 1.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpId(pub u64);

@@ -197,3 +197,20 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
         corrected_at_ms,
     }
 }
+
+/// A payment's second id is its first with this ending.
+pub(crate) const SECOND_ID_SUFFIX: &str = "-b";
+
+impl Request {
+    /// Rewrites a call that names a payment by its second id as the call that it repeats. The
+    /// shards know a payment only by its first id; the model gets the call as it was sent.
+    pub(crate) fn use_first_id(&mut self) {
+        let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else { return };
+        let Some(first) = payment.payment_id.strip_suffix(SECOND_ID_SUFFIX) else { return };
+        let first = first.to_owned().into();
+        let second = std::mem::replace(&mut payment.payment_id, first);
+        if let Self::RecordPayment { details, .. } = self {
+            details.get_or_insert_default().other_ids.push(second);
+        }
+    }
+}

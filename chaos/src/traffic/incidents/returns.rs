@@ -4,7 +4,9 @@
 //! which the buyer's plan does not know.
 
 use super::{Reversal, UNARY};
-use crate::history::{HistoryClosed, ProviderStep, Purpose, RefundStep, Request, ReversalKind, ReversedAmount, Text};
+use crate::history::{
+    Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request, ReversalKind, ReversedAmount, Text,
+};
 use crate::traffic::Workload;
 use crate::traffic::charge::Charge;
 use crate::traffic::clerk::{BATCH, draw};
@@ -58,9 +60,23 @@ impl Workload {
             // A refund is held meanwhile.
             self.insist(Purpose::Conflict, Request::refund_step(&charge.payment, RefundStep::Claim(BATCH.into())), UNARY)
                 .await?;
+            self.try_to_correct(charge).await?;
         }
         self.fail_transfer(charge, &WON_DISPUTE.into(), 0).await?;
         if is_late { self.open_dispute(charge, WON_DISPUTE).await } else { Ok(()) }
+    }
+
+    /// A disputed payment cannot be corrected. The attempt counts as a mistake, so that no node
+    /// still holds it when the dispute ends.
+    async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
+        let get = Request::GetPayment { payment: charge.payment.clone(), consistency: Consistency::Linearizable };
+        let Some(ReadAnswer::Payment(seen)) = self.look_up(get).await? else { return Ok(()) };
+        if seen.open_disputes.is_empty() {
+            return Ok(());
+        }
+        self.enter_wrongly(Request::CorrectEntry { payment: seen.payment, entry: seen.recorded, reason: "disputed".into() })
+            .await
+            .map(drop)
     }
 
     async fn fail_transfer(&self, charge: &Charge, reference: &Text, amount_idr: i64) -> Result<(), HistoryClosed> {

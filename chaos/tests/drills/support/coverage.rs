@@ -19,18 +19,7 @@ pub const DEFAULT_DRILL: &str = "casn2024-leader-kill";
 const ELSEWHERE: [(&str, &[&str]); 8] = [
     ("lose-majority", &["RecordRestore", "SkipSerials", "Recovery.Begin", "Recovery.Resume", "Recovery.Finish"]),
     ("restore-from-backup", &["Recovery.SetLeases", "Recovery.ReapplyPayment", "Recovery.RecordLostPayout"]),
-    (
-        "refund-rush",
-        &[
-            "RequestPayoutLink()",
-            "Refund.SetPolicy",
-            "Refund.Start",
-            "Refund.Accept",
-            "Refund.Resend",
-            "Refund.Defer",
-            "Refund.Fail",
-        ],
-    ),
+    ("refund-rush", &["RequestPayoutLink()", "Refund.Start", "Refund.Accept", "Refund.Resend", "Refund.Defer", "Refund.Fail"]),
     ("refund-restore", &["Refund.RecordPayout"]),
     ("stamp-documents", &["CheckSealing()"]),
     ("certificate-rotation", &["Refund.Approve"]),
