@@ -149,7 +149,7 @@ mod tests {
         let pay = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: AMOUNT_IDR, details: None };
         let (mut ledger, mut check) = (Ledger::default(), PresentCheck::new(vec![(at(2), seen)]));
         for (log_index, request) in (1..).zip([open, place(3), place(3), pay]) {
-            let executed = execute(&mut ledger, log_index, 0, vec![LoggedCommand::Client(request)]);
+            let executed = execute(&mut ledger, log_index, 0, vec![LoggedCommand::Client(request)], &mut Default::default());
             check.entry(&ledger, log_index, &executed);
         }
         let finding = check.finish().conclude();
