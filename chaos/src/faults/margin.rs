@@ -121,7 +121,8 @@ mod tests {
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::LoseTailInOutage, &[1, 2, 3])]), 0);
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 3, "a slow node is available");
+        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 2, "an external node with slow links");
+        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::DrainLeader, &[1])]), 3, "a drained node is available");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[])]), 3, "it found no target");
     }
 }

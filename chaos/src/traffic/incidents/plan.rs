@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn nothing_happens_unless_the_scenario_asks() {
-        for buyer in buyers("smoke") {
+        for buyer in buyers("leader-kill") {
             assert_eq!(buyer.incident, None);
             for charge in &buyer.payments {
                 assert!(matches!(charge.notice(), Request::RecordPayment { details: None, .. }));
