@@ -277,7 +277,7 @@ fn maintenance_job_reads_the_volume_of_a_stopped_node(release: &Release) {
     let log = release.run("kubectl logs job/rush-maintenance");
     assert!(log.contains("intact"), "{log}");
     // A finished pod still keeps its claims from being deleted.
-    release.run("kubectl delete job rush-maintenance --cascade foreground");
+    release.run("kubectl delete job rush-maintenance --cascade=foreground");
 }
 
 fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
@@ -293,7 +293,7 @@ fn backup_is_restored(release: &Release) {
     release.helm("install", "--values values.json --set restore.target=/backups/mistyped");
     let mut upgrade = release.node.command("helm upgrade rush --reuse-values --set restore.target=");
     assert_fails(upgrade.arg(CHART), "the job rush-restore has not succeeded");
-    release.run("helm uninstall rush --cascade foreground --wait");
+    release.run("helm uninstall rush --cascade=foreground --wait");
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
     release.helm("install", "--values values.json --set restore.target=/backups/rush,backup.target=/backups/restored");
     release.until_job_succeeds("rush-restore");
