@@ -114,16 +114,26 @@ fn lookup_for(request: &Request) -> Option<Request> {
 /// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
 /// scans then show whether the open series have kept the first.
 pub(super) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
-    let mut admin = cluster.nodes()[0].admin_api();
-    let keys = tokio::time::timeout(limits::ADMIN_DEADLINE, admin.get_serial_keys(GetSerialKeysRequest {})).await;
-    // A node that has not recovered is for the fresh orders to find.
-    let Ok(Ok(keys)) = keys else { return Ok(()) };
-    let GetSerialKeysResponse { keys, members, .. } = keys.into_inner();
+    let Some(GetSerialKeysResponse { keys, members, .. }) = serial_keys(cluster).await? else { return Ok(()) };
     let old = &keys.first().context("the ledger has series, but no serial key")?.key_check;
     let held: Option<Vec<&String>> = members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
     let Some(new) = held.as_ref().and_then(|held| held.first()) else { return Ok(()) };
     let rotated = tokio::time::timeout(limits::FINISH_DEADLINE, operator::rotate_serial_key(market, old, new)).await;
     Ok(rotated.context("the serial key could not be rotated after the heal")??)
+}
+
+/// Asks each node in turn until one responds. Returns `None` if its version cannot rotate keys.
+async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysResponse>> {
+    let mut failures = Vec::new();
+    for node in cluster.nodes() {
+        match tokio::time::timeout(limits::ADMIN_DEADLINE, node.admin_api().get_serial_keys(GetSerialKeysRequest {})).await {
+            Ok(Ok(keys)) => return Ok(Some(keys.into_inner())),
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => return Ok(None),
+            Ok(Err(status)) => failures.push(format!("node {}: {}", node.id(), status.message())),
+            Err(_) => failures.push(format!("node {}: timeout", node.id())),
+        }
+    }
+    bail!("the serial key was not rotated, because no node listed its keys after the heal: {}", failures.join("; "))
 }
 
 /// Places new orders through each node in turn, and pays them. A node must accept its own orders,

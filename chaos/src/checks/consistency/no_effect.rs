@@ -94,8 +94,8 @@ fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
     }
 }
 
-/// Whether the command stamps with the order of a buyer who has documents. V31 looks for the cause
-/// of a sealer's stamping, and the first shard has the tool's own calls.
+/// Whether the command stamps with the order of a buyer who has documents. V31 checks a sealer's
+/// stampings, and shard 0 checks those that the drill sent.
 fn is_of_document_buyer(case: &Case, request: &Request) -> bool {
     let Request::StampDocument { order, .. } = request else { return false };
     let mut placings = case.groups.get(&NaturalId::Order(*order)).into_iter().flatten();
