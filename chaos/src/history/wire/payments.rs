@@ -199,7 +199,7 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
 }
 
 /// A payment's second id is its first with this ending.
-pub(crate) const SECOND_ID_SUFFIX: &str = "-b";
+pub(crate) const SECOND_ID_SUFFIX: &str = "-second-id";
 
 impl Request {
     /// Rewrites a call that names a payment by its second id as the call that it repeats. The
