@@ -53,6 +53,7 @@ impl Runner {
         let shown = line.join(" ");
         let [program, arguments @ ..] = line else { bail!("the command is empty") };
         let printed = File::options().create(true).append(true).open(&self.output_path).context("opening commands.log")?;
+        let start = usize::try_from(printed.metadata()?.len())?;
         let mut child = Command::new(program)
             .args(arguments)
             .stdin(Stdio::null())
@@ -68,8 +69,16 @@ impl Runner {
         unfinished.0.take_if(|_| ended.is_ok());
         let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.output_path.display());
         let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: see {log}"))??;
-        ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}");
+        ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}{}", self.last_line_after(start));
         Ok(())
+    }
+
+    /// Quotes the end of the file, because a drill's pod may not keep it.
+    fn last_line_after(&self, start: usize) -> String {
+        let printed = std::fs::read(&self.output_path).unwrap_or_default();
+        let printed = String::from_utf8_lossy(printed.get(start..).unwrap_or_default());
+        let last = printed.lines().map(str::trim).rfind(|line| !line.is_empty());
+        last.map_or_else(String::new, |line| format!(", which ends with: {}", line.replace(char::is_control, " ")))
     }
 
     /// # Errors

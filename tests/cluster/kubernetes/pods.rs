@@ -54,6 +54,12 @@ impl Release {
         self.run("kubectl create --filename object.json");
     }
 
+    fn enforce(&self, pod_security_level: &str) {
+        self.run(&format!(
+            "kubectl label namespace default --overwrite pod-security.kubernetes.io/enforce={pod_security_level}"
+        ));
+    }
+
     fn addresses(&self) -> Vec<String> {
         let address = |ordinal| self.run(&format!("kubectl get pod rush-{ordinal} --output jsonpath={{.status.podIP}}"));
         (0..self.count).map(address).collect()
@@ -190,9 +196,17 @@ fn drill_holds_and_the_leader_returns_at_a_new_address(release: &Release) {
     run(release.node.command("sh -c").arg(start));
     release.run(&format!("kubectl create configmap scenarios --from-file {REPOSITORY}/tests/cluster/kubernetes/drill.toml"));
     let before = release.addresses();
-    release.run("kubectl create job drill --from cronjob/rush-drill");
-    release.run("kubectl wait job/drill --for jsonpath={.status.conditions[0].status}=True --timeout 5m");
-    let log = release.run("kubectl logs job/drill");
+    let drill = |job: &str| {
+        release.run(&format!("kubectl create job {job} --from cronjob/rush-drill"));
+        release.run(&format!("kubectl wait job/{job} --for jsonpath={{.status.conditions[0].status}}=True --timeout 5m"));
+        release.run(&format!("kubectl logs job/{job}"))
+    };
+    let log = drill("refused");
+    assert!(log.contains("enforce=privileged") && log.contains("violates PodSecurity"), "{log}");
+    assert_eq!(release.addresses(), before);
+    release.enforce("privileged");
+    let log = drill("drill");
+    release.enforce("restricted");
     assert!(log.contains("safety      held") && log.ends_with("exit    0 (held)"), "{log}");
     release.until_healthy();
     assert_ne!(release.addresses(), before);
@@ -310,7 +324,7 @@ fn backup_is_restored(release: &Release) {
 fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     let Some(node) = OneNode::start() else { return };
     let mut release = Release { node, count: 3, codes: Vec::new() };
-    release.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
+    release.enforce("restricted");
     create_secrets_and_values(&release);
     release.helm("install", "--values values.json --set init=true");
     release.until_healthy();

@@ -16,7 +16,7 @@ const SELECTOR: &str = "--selector=app.kubernetes.io/name=stampede,app.kubernete
 /// The environment variable with an image that has this tool, for sidecars.
 const IMAGE_VARIABLE: &str = "STAMPEDE_DRILL_IMAGE";
 
-pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Path) -> anyhow::Result<File> {
+pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Path, is_for_run: bool) -> anyhow::Result<File> {
     // Pinned, so that no fault or clean-up follows a change of context. A pod has no context.
     let context =
         output_of(&["kubectl", "config", "current-context"], "").ok().map(|name| format!("--context={}", name.trim()));
@@ -37,7 +37,12 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
     file.add_command("stop", command(&["kubectl", "delete", "pod", "{pod}", "--wait=false"]));
     file.add_command("start", command(&["kubectl", "get", "statefulset", name]));
     let tool = tool.display().to_string();
+    let is_ours = |pod: &Value| file.nodes.iter().any(|node| node.variables["pod"] == text(&pod["metadata"]["name"]));
+    let pods: Vec<Value> = list(&scope, &["pods", SELECTOR])?.into_iter().filter(is_ours).collect();
     if let Ok(image) = std::env::var(IMAGE_VARIABLE) {
+        if is_for_run && let Some(pod) = pods.first() {
+            sidecar::ensure_allowed(text(&pod["metadata"]["name"]), &image, &scope)?;
+        }
         let (tool, image) = (literal(&tool), literal(&format!("--image={image}")));
         let add = [&tool, sidecar::COMMAND, "add", "--netem={netem}", "--seconds={seconds}", &image];
         file.add_command("impair", command(&[&add[..], &["{from.pod}", "{to.pod}", "--"]].concat()));
@@ -63,10 +68,7 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
             .collect(),
     };
     file.leftovers = ours.filter(|policy| policies.contains(&policy.as_str())).map(leftover).collect();
-    let is_ours = |pod: &&Value| file.nodes.iter().any(|node| node.variables["pod"] == text(&pod["metadata"]["name"]));
-    let pods = list(&scope, &["pods", SELECTOR])?;
-    let sidecars: Vec<_> = pods.iter().filter(is_ours).flat_map(|pod| sidecar::leftovers(pod, &tool, &scope)).collect();
-    file.leftovers.extend(sidecars);
+    file.leftovers.extend(pods.iter().flat_map(|pod| sidecar::leftovers(pod, &tool, &scope)));
     Ok(file)
 }
 

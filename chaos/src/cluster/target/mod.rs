@@ -107,7 +107,7 @@ impl Target {
             }
             Some(Platform::Kubernetes) => {
                 ensure!(self.project.is_none(), "--target kubernetes takes --namespace and --release instead of --project");
-                (kubernetes::discover(self.namespace.as_deref(), self.release.as_deref(), tool)?, None)
+                (kubernetes::discover(self.namespace.as_deref(), self.release.as_deref(), tool, calls_nodes)?, None)
             }
         };
         let folder = self.credentials.as_deref().or(copied.as_ref().map(TempDir::path));

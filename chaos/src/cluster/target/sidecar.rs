@@ -88,14 +88,9 @@ impl PodLink {
         let receiver = self.pod(&self.to)?;
         let address = receiver["status"]["podIP"].as_str().with_context(|| format!("the pod {} has no address", self.to))?;
         let (netem, seconds) = (format!("--netem={}", to_netem(&terms.netem)), format!("--seconds={}", terms.seconds));
-        // Only root keeps added capabilities.
-        let rights = json!({
-            "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
-            "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "MKNOD"]},
-        });
         let end = (unix_seconds() + u64::from(terms.seconds)).to_string();
         let args = [COMMAND, "run", &self.to, address, &netem, &seconds, "--until", &end];
-        let name = self.start(json!({"image": image, "args": args, "securityContext": rights}))?;
+        let name = self.start(json!({"image": image, "args": args, "securityContext": sidecar_rights()}), "")?;
         until(&format!("the sidecar {name} of {} did not start", self.from), || {
             let state = state(&self.pod(&self.from)?, &name);
             if state != State::Waiting {
@@ -115,9 +110,8 @@ impl PodLink {
             // A sidecar that is still starting would miss the request.
             if !is_asked && state(&pod, container["name"].as_str().unwrap_or_default()) == State::Running {
                 let rights = json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
-                self.start(
-                    json!({"image": container["image"], "args": [COMMAND, "stop", self.to], "securityContext": rights}),
-                )?;
+                let args = [COMMAND, "stop", &self.to];
+                self.start(json!({"image": container["image"], "args": args, "securityContext": rights}), "")?;
                 is_asked = true;
             }
             Ok(None)
@@ -126,11 +120,11 @@ impl PodLink {
 
     /// Adds an ephemeral container to the sender's pod, and returns its name. Several links change
     /// at once, so a write that loses a race is tried again.
-    fn start(&self, mut container: Value) -> anyhow::Result<String> {
+    fn start(&self, mut container: Value, query: &str) -> anyhow::Result<String> {
         until(&format!("the pod {} kept changing", self.from), || {
             let mut pod = self.pod(&self.from)?;
             let namespace = pod["metadata"]["namespace"].as_str().with_context(|| format!("there is no pod {}", self.from))?;
-            let path = format!("/api/v1/namespaces/{namespace}/pods/{}/ephemeralcontainers", self.from);
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{}/ephemeralcontainers{query}", self.from);
             let mut containers = pod["spec"]["ephemeralContainers"].as_array().cloned().unwrap_or_default();
             let name = format!("stampede-drill-{}", containers.len());
             container["name"] = json!(name);
@@ -153,6 +147,23 @@ impl PodLink {
         let scope = self.scope.iter().map(String::as_str);
         output_of(&["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(), input)
     }
+}
+
+/// Only root keeps added capabilities.
+fn sidecar_rights() -> Value {
+    json!({
+        "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+        "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "MKNOD"]},
+    })
+}
+
+/// Asks in a dry run whether `pod` may get a sidecar, so that a drill is refused before its first fault.
+pub(super) fn ensure_allowed(pod: &str, image: &str, scope: &[String]) -> anyhow::Result<()> {
+    let link = PodLink { from: pod.to_owned(), to: String::new(), scope: scope.to_vec() };
+    link.start(json!({"image": image, "securityContext": sidecar_rights()}), "?dryRun=All").map(drop).context(
+        "Kubernetes refuses the sidecars of slow and lossy links: label the namespace \
+         pod-security.kubernetes.io/enforce=privileged, or turn the chart's drill.linkSidecars off",
+    )
 }
 
 #[allow(clippy::disallowed_methods, reason = "a deadline that another machine reads")]
