@@ -4,7 +4,7 @@
 cargo-mutants lists small changes to the ledger's rules and storage. A seeded sample of them is
 compiled into one copy of the source, where a variable selects the change at run time, because a
 build for each would take hours. A change is found if `drill.toml` or the simulation then fails,
-or else the scenario for its part of the ledger.
+or else the scenario for its part of the ledger. For a survivor it also says whether a test fails.
 """
 
 import argparse
@@ -35,10 +35,12 @@ SIMULATION_SEEDS = ["1", "2"]
 SCENARIOS = {
     "recovery/set_leases|recovery/lost_payout": "restore-from-backup",
     "commands/recovery/|lowest_issuable|series_with_stock": "lose-majority",
-    "portal/|::endpoint |::quota ": "portal-webhooks",
+    "portal/|::endpoint |::quota |LedgerScan::visit": "portal-webhooks",
     "refund/approval": "certificate-rotation",
-    "refund/attempt|refund/record_payout": "refund-rush",
+    "refund/attempt|refund/record_payout|refund/fail_transfer": "refund-rush",
 }
+# They do not count towards the share found.
+TESTS = ["domain", "storage"]
 # Several times what a run takes. A change that makes one hang is found.
 TIMEOUT_S = 240
 
@@ -105,7 +107,7 @@ def build(candidates: list[Mutant], cargo: list[str], original: Path, copy: Path
     """Drops the changes that do not compile. Returns the others, and the programs by name."""
     while True:
         owners = write_switches(candidates, original, copy)
-        command = [*cargo, "--no-run", "--test", "simulation", "--message-format", "json"]
+        command = [*cargo, "--no-run", *(f"--test={name}" for name in ["simulation", *TESTS]), "--message-format", "json"]
         result = subprocess.run(command, cwd=copy, stdout=subprocess.PIPE, text=True, check=False)
         messages = [json.loads(line) for line in result.stdout.splitlines()]
         if result.returncode == 0:
@@ -130,7 +132,7 @@ def failure(command: list[str], environment: dict[str, str]) -> str | None:
             process.send_signal(signal.SIGINT)
             process.communicate()
             return "timed out"
-    telling = re.search(r"^(safety\s.*|seed \d+: .*|error.*|.*panicked.*)$", output, re.MULTILINE)
+    telling = re.search(r"^(safety\s.*|test .* FAILED|seed \d+: .*|error.*|.*panicked.*)$", output, re.MULTILINE)
     return None if process.returncode == 0 else telling[0][:160] if telling else f"exit code {process.returncode}"
 
 
@@ -158,11 +160,18 @@ def scenario_for(mutant: Mutant) -> str | None:
     return next((scenario for pattern, scenario in SCENARIOS.items() if re.search(pattern, mutant.name)), None)
 
 
+def failing_test(mutant: Mutant, programs: dict[str, str]) -> str:
+    """Says whether the tests of the mutant's layer notice it."""
+    why = failure([programs[Path(mutant.file).parts[1]]], {VARIABLE: str(mutant.number)})
+    return f"only a test fails: {why}" if why else "no test fails either"
+
+
 def main() -> None:
     """Builds the sample, and prints a line for each change."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=60)
+    parser.add_argument("--only", type=int, nargs="+", help="judges only the changes with these numbers")
     parser.add_argument("--cargo-mutants", required=True)
     parser.add_argument("--tool", required=True, help="stampede-chaos")
     parser.add_argument("--folder", type=Path, required=True, help="receives the copy of the source, and the last run")
@@ -177,7 +186,8 @@ def main() -> None:
     random.Random(arguments.seed).shuffle(listed)
     # Up to half of the changes do not compile.
     parsed = (parse(number, one, original) for number, one in enumerate(listed[: 2 * arguments.count]))
-    viable, programs = build([mutant for mutant in parsed if mutant], arguments.cargo, original, copy)
+    wanted = [mutant for mutant in parsed if mutant and (not arguments.only or mutant.number in arguments.only)]
+    viable, programs = build(wanted, arguments.cargo, original, copy)
 
     run, sample, found = arguments.folder / "run", viable[: arguments.count], 0
     if why := judge(None, programs, arguments.tool, run):
@@ -187,7 +197,8 @@ def main() -> None:
         if not why and (scenario := scenario_for(mutant)):
             why = drill(scenario, mutant.number, programs, arguments.tool, run)
         found += why is not None
-        print(f"{'found   ' if why else 'SURVIVED'} {mutant.number:3} {mutant.name}\n{f'    {why}' if why else ''}", flush=True)
+        verdict, detail = ("found   ", why) if why else ("SURVIVED", failing_test(mutant, programs))
+        print(f"{verdict} {mutant.number:3} {mutant.name}\n    {detail}", flush=True)
     print(f"{found} of {len(sample)} changes were found")
 
 
