@@ -6,7 +6,7 @@ mod revision;
 
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.
-const FILES: [&str; 13] = [
+const FILES: [&str; 15] = [
     "stampede/v1/issuance.proto",
     "stampede/v1/documents.proto",
     "stampede/v1/events.proto",
@@ -14,9 +14,11 @@ const FILES: [&str; 13] = [
     "stampede/v1/receipts.proto",
     "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
+    "stampede/admin/v1/console.proto",
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/endpoints.proto",
     "stampede/admin/v1/quotas.proto",
+    "stampede/admin/v1/reports.proto",
     "stampede/admin/v1/support.proto",
     "stampede/drill/v1/drill.proto",
     "stampede/storage/v1/storage.proto",

@@ -105,6 +105,7 @@ impl AccountClients {
                 let list = admin::ListRefundsRequest { page_size, ..Default::default() };
                 get!(RefundServiceClient, admin, list_refunds, list, refunds_listed)
             }
+            of_console => super::console::query(self.admin, of_console, deadline).await,
         }
     }
 }
@@ -140,7 +141,7 @@ pub(super) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "a stamping")
 }
 
-fn report(mark: Option<v1::ReadMark>, report: Option<Report>, what: &str) -> Outcome {
+pub(super) fn report(mark: Option<v1::ReadMark>, report: Option<Report>, what: &str) -> Outcome {
     or_unknown(report.map(|report| read(mark, ReadAnswer::Report(Box::new(report)))), what)
 }
 
@@ -158,7 +159,7 @@ fn orders_listed(response: v1::ListAccountOrdersResponse) -> Outcome {
     or_unknown(answer.map(|answer| read(response.mark, answer)), "ListAccountOrders")
 }
 
-fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome {
+pub(super) fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome {
     report(response.mark, reports::stamps(&response), "ListAccountStamps")
 }
 

@@ -20,6 +20,7 @@ mod accounts;
 mod batch;
 mod channel;
 mod classify;
+mod console;
 mod convert;
 mod failures;
 mod notices;
@@ -156,8 +157,8 @@ pub struct Client {
     pub(crate) has_second_clerk: bool,
     /// The tool started the nodes, so it has a portal's role and the real ledger.
     pub(crate) is_local: bool,
-    /// The nodes are local and enforce no roles, so the tool may act as a sealer.
-    pub(crate) may_seal: bool,
+    /// The nodes are local and enforce no roles, so the tool may act as a sealer and as an auditor.
+    pub(crate) has_every_role: bool,
 }
 
 /// State for responses that no caller waits for any more.
@@ -240,7 +241,7 @@ impl Client {
             has_refund_service: AtomicBool::new(false),
             has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
             is_local,
-            may_seal: is_local && addresses.iter().all(|address| !address.door.has_tls()),
+            has_every_role: is_local && addresses.iter().all(|address| !address.door.has_tls()),
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! None of them belongs to one order, so the checker keeps them in its first shard.
 
-use super::observed::{OrderState, RefundSeen};
+use super::observed::{LedgerTotals, OrderSeen, OrderState, PaymentSeen, RefundSeen};
 use super::values::{Consistency, Digest, OrderId, PaymentName, Place, SeriesCode, Text};
 use crate::proto::admin::RefundPolicy;
 
@@ -75,18 +75,50 @@ pub enum Query {
     ListRefunds {
         page_size: u32,
     },
+    /// This and the rest are the console's reads. Each list is the first page. An empty account is
+    /// no filter.
+    ListNewestOrders {
+        account: Text,
+        page_size: u32,
+    },
+    ListNewestPayments {
+        page_size: u32,
+    },
+    ListNewestRefunds {
+        page_size: u32,
+    },
+    GetAccount {
+        account: Text,
+    },
+    ListUsedStamps {
+        account: Text,
+        page_size: u32,
+    },
+    /// Accounts by the start of their ids.
+    Find {
+        prefix: Text,
+    },
+    Search {
+        order: OrderId,
+    },
+    GetMoney,
+    GetSales,
 }
 
 impl Query {
-    /// Whether the protocol gives its response a read index.
+    /// Whether the protocol gives each of its responses a read index.
     pub(crate) const fn has_read_index(&self) -> bool {
-        !matches!(self, Self::CheckStamp { .. } | Self::GetStampQr { .. } | Self::ListEvents { .. })
+        !matches!(self, Self::CheckStamp { .. } | Self::GetStampQr { .. } | Self::ListEvents { .. } | Self::GetSales)
     }
 
     pub(crate) const fn is_stale(&self) -> bool {
         matches!(
             self,
-            Self::GetBalance { consistency: Consistency::Stale, .. } | Self::GetStock { consistency: Consistency::Stale }
+            Self::GetBalance { consistency: Consistency::Stale, .. }
+                | Self::GetStock { consistency: Consistency::Stale }
+                // A node may answer these two from an earlier read.
+                | Self::GetMoney
+                | Self::GetSales
         )
     }
 }
@@ -94,14 +126,64 @@ impl Query {
 /// The response to a [`Query`], unless it is a page of orders or the state of a serial.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Report {
-    Balance { unused: u64, series: Vec<(SeriesCode, u64)> },
-    Stock { series: Vec<StockSeen> },
-    Stamps { stamps: Vec<StampSeen>, next_page_token: Text },
-    Qr { url: Text, is_png: bool },
-    Events { events: Vec<EventSeen>, has_more: bool },
-    Series { series: Vec<SeriesSeen> },
-    RefundPolicy { policy: RefundPolicy },
-    Refunds { refunds: Vec<RefundSeen>, next_page_token: Text },
+    Balance {
+        unused: u64,
+        series: Vec<(SeriesCode, u64)>,
+    },
+    Stock {
+        series: Vec<StockSeen>,
+    },
+    Stamps {
+        stamps: Vec<StampSeen>,
+        next_page_token: Text,
+    },
+    Qr {
+        url: Text,
+        is_png: bool,
+    },
+    Events {
+        events: Vec<EventSeen>,
+        has_more: bool,
+    },
+    Series {
+        series: Vec<SeriesSeen>,
+    },
+    RefundPolicy {
+        policy: RefundPolicy,
+    },
+    Refunds {
+        refunds: Vec<RefundSeen>,
+        next_page_token: Text,
+    },
+    Orders {
+        orders: Vec<OrderSeen>,
+        next_page_token: Text,
+    },
+    Payments {
+        payments: Vec<PaymentSeen>,
+        next_page_token: Text,
+    },
+    Accounts {
+        accounts: Vec<Text>,
+    },
+    /// `due_idr` is the sum over the reasons.
+    Money {
+        totals: LedgerTotals,
+        due_idr: i64,
+        series: Vec<SeriesSeen>,
+    },
+    /// `None` while the node counts for the first time.
+    Sales {
+        all: Option<SalesSeen>,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SalesSeen {
+    pub orders: u64,
+    pub stamps: u64,
+    pub value_idr: i64,
+    pub void_stamps: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

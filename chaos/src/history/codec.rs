@@ -3,7 +3,7 @@
 
 use prost::Message;
 
-use super::accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
+use super::accounts::{DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen};
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, get_bytes, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
@@ -154,6 +154,7 @@ record_struct! {
     OrderList { states, account, placed, page_size, page_token, after, as_of }
     PaymentList { states, gateway, recorded, page_size, page_token, after, as_of }
     StockSeen { series, free, face_value_idr, payment_window_ms }
+    SalesSeen { orders, stamps, value_idr, void_stamps }
     SeriesSeen { series, capacity, issued, voided, reserved }
     StampSeen { order, series, number, code, document, reference, stamped_at_ms, files }
     EventSeen { kind, time_ms, place, account, order, payment, amount_idr, stamping }
@@ -219,11 +220,15 @@ record_enum! {
         3 ListAccountOrders { account, states, page_size, page_token, after },
         4 ListAccountStamps { account, document, reference, page_size, page_token, after },
         5 CheckStamp { code, document, order }, 6 GetStampQr { code }, 7 ListEvents { start_time_ms, page_size },
-        8 ListSeries, 9 GetRefundPolicy, 10 ListRefunds { page_size },
+        8 ListSeries, 9 GetRefundPolicy, 10 ListRefunds { page_size }, 11 ListNewestOrders { account, page_size },
+        12 ListNewestPayments { page_size }, 13 ListNewestRefunds { page_size }, 14 GetAccount { account },
+        15 ListUsedStamps { account, page_size }, 16 Find { prefix }, 17 Search { order }, 18 GetMoney, 19 GetSales,
     }
     Report {
         1 Balance { unused, series }, 2 Stock { series }, 3 Stamps { stamps, next_page_token }, 4 Qr { url, is_png },
         5 Events { events, has_more }, 6 Series { series }, 7 RefundPolicy { policy }, 8 Refunds { refunds, next_page_token },
+        9 Orders { orders, next_page_token }, 10 Payments { payments, next_page_token }, 11 Accounts { accounts },
+        12 Money { totals, due_idr, series }, 13 Sales { all },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },

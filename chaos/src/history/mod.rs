@@ -25,7 +25,7 @@ mod values;
 pub mod wire;
 pub mod writer;
 
-pub(crate) use accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
+pub(crate) use accounts::{DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen};
 pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};

@@ -136,6 +136,11 @@ impl Ledger {
         self.documents.accounts.get(account).into_iter().flatten().map(|id| (*id, &self.orders[id]))
     }
 
+    /// Those that have an order, in no order. Call [`Self::index_accounts`] first.
+    pub(crate) fn accounts(&self) -> impl Iterator<Item = &Text> {
+        self.documents.accounts.keys()
+    }
+
     pub(crate) fn index_accounts(&mut self) {
         for (id, order) in &self.orders[self.documents.indexed..] {
             self.documents.accounts.entry(order.account.clone()).or_default().push(*id);

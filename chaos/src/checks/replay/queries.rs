@@ -1,5 +1,7 @@
 //! Comparison of the response to a [`Query`] with the model at its read index.
 
+mod console;
+
 use super::differences::{order_difference, whole_refund_difference};
 use super::reads::serial_mismatch;
 use crate::history::{
@@ -29,7 +31,7 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
         _ => return Some("the response is of a different kind than the request".into()),
     };
     let expected = match (query, report) {
-        (Query::GetBalance { account, .. }, _) => balance(ledger, account),
+        (Query::GetBalance { account, .. } | Query::GetAccount { account }, _) => balance(ledger, account),
         (Query::GetStock { .. }, _) => Report::Stock { series: by_code(ledger).map(stock).collect() },
         (Query::ListSeries, _) => Report::Series { series: by_code(ledger).map(counts).collect() },
         (Query::GetRefundPolicy, _) => Report::RefundPolicy { policy: ledger.refund_policy() },
@@ -41,6 +43,10 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
             let from = all.iter().position(|stamp| Some(&stamp.code) == after.as_ref()).map_or(0, |at| at + 1);
             return page_mismatch(&all[from..], stamps, (*page_size, next_page_token), differs);
         }
+        (Query::ListUsedStamps { account, page_size }, Report::Stamps { stamps, next_page_token }) => {
+            let all = account_stamps(ledger, account, (None, &Text::new()), codes);
+            return page_mismatch(&all, stamps, (*page_size, next_page_token), differs);
+        }
         (Query::ListRefunds { page_size }, Report::Refunds { refunds, next_page_token }) => {
             let expected: Vec<_> = ledger.refunds_due.values().take(refunds.len() + 1).collect();
             return page_mismatch(&expected, refunds, (*page_size, next_page_token), |name, seen: &RefundSeen| {
@@ -48,7 +54,7 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
                 Some(format!("the refund of payment {}: {field} differs from the ledger", name.payment_id))
             });
         }
-        _ => return Some("the response is of a different kind than the request".into()),
+        _ => return console::mismatch(ledger, query, report),
     };
     differs(&expected, report)
 }
@@ -151,7 +157,7 @@ mod tests {
     const SERIES: SeriesCode = *b"A24";
 
     /// The account has three stamps, and has used two.
-    fn ledger() -> Ledger {
+    pub(super) fn ledger() -> Ledger {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p".into() };
         let requests = [
             Request::OpenSeries { series: SERIES, first_number: 100, capacity: 9, face_value_idr: 10, payment_window_ms: 50 },

@@ -17,11 +17,12 @@ pub(crate) fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
 }
 
 pub(crate) fn series_list(wire: &admin::ListSeriesResponse) -> Option<Report> {
-    let one = |it: &admin::Series| {
-        let admin::Series { capacity, issued, voided, reserved, .. } = *it;
-        Some(SeriesSeen { series: series_code(&it.series_code)?, capacity, issued, voided, reserved })
-    };
-    Some(Report::Series { series: wire.series.iter().map(one).collect::<Option<_>>()? })
+    Some(Report::Series { series: wire.series.iter().map(series).collect::<Option<_>>()? })
+}
+
+pub(super) fn series(wire: &admin::Series) -> Option<SeriesSeen> {
+    let admin::Series { capacity, issued, voided, reserved, .. } = *wire;
+    Some(SeriesSeen { series: series_code(&wire.series_code)?, capacity, issued, voided, reserved })
 }
 
 pub(crate) fn stamps(wire: &v1::ListAccountStampsResponse) -> Option<Report> {

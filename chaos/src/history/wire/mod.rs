@@ -2,6 +2,7 @@
 //! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
 pub(crate) mod accounts;
+pub(crate) mod console;
 pub(super) mod json;
 mod payments;
 pub(crate) mod portals;

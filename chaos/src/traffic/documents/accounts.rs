@@ -48,6 +48,7 @@ pub(crate) async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, se
 
 pub(in crate::traffic) struct AccountBuyer {
     market: Arc<Workload>,
+    number: u32,
     rng: ChaCha8Rng,
     account: Text,
     /// Each order, with its charge.
@@ -70,7 +71,7 @@ impl AccountBuyer {
             let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
             (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
         });
-        Self { market: Arc::clone(market), rng, account, purchases }
+        Self { market: Arc::clone(market), number, rng, account, purchases }
     }
 
     pub(in crate::traffic) async fn run(mut self) -> Result<(), HistoryClosed> {
@@ -98,6 +99,7 @@ impl AccountBuyer {
         self.read_balance().await?;
         self.stamp_with_references([large, small], third, beyond).await?;
         self.read_lists(third).await?;
+        self.read_console().await?;
         self.use_stamp(&stamped, first).await
     }
 
@@ -165,6 +167,27 @@ impl AccountBuyer {
         self.query(read).await.map(drop)
     }
 
+    /// The buyers take turns at these reads, because each costs a node as much as many orders.
+    async fn read_console(&mut self) -> Result<(), HistoryClosed> {
+        if !self.market.client.has_every_role {
+            return Ok(());
+        }
+        let (account, page_size) = (self.account.clone(), self.rng.random_range(1..=20));
+        let reads = [
+            Query::GetSales,
+            Query::ListNewestOrders { account: if self.rng.random() { account.clone() } else { Text::new() }, page_size },
+            Query::ListNewestPayments { page_size },
+            Query::ListNewestRefunds { page_size },
+            // It matches at most ten accounts.
+            Query::Find { prefix: account[..account.len() - 1].into() },
+            Query::Search { order: self.purchases[0].1.order },
+            Query::GetMoney,
+            Query::GetAccount { account: account.clone() },
+            Query::ListUsedStamps { account, page_size },
+        ];
+        self.query(reads[self.number as usize % reads.len()].clone()).await.map(drop)
+    }
+
     /// Seals and verifies a stamp, and redeems its receipts. The role of a drill on an external
     /// cluster allows none of that.
     async fn use_stamp(&mut self, stamped: &Outcome, document: Digest) -> Result<(), HistoryClosed> {
@@ -181,7 +204,7 @@ impl AccountBuyer {
             return Ok(());
         }
         let (file, mut places) = (self.rng.random(), vec![receipt.place]);
-        if self.market.client.may_seal {
+        if self.market.client.has_every_role {
             let seal =
                 |document, file| Request::Document(Box::new(DocumentCall::RecordSeal { code: code.clone(), document, file }));
             self.send(Purpose::Conflict, seal(file, document)).await?;

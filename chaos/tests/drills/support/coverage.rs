@@ -1,4 +1,4 @@
-//! Coverage of the protocol: every method of the client API and every command is in a scenario.
+//! Coverage of the protocol: every method of the client API, every read of the console and every command is in a scenario.
 //!
 //! The names come from the proto files. The default drill must send each, unless [`ELSEWHERE`] names
 //! another scenario. The test of each scenario then looks for them in its run's history and log.
@@ -39,14 +39,17 @@ fn names_in_the_protocol() -> BTreeSet<String> {
         files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect::<String>()
     };
     let (client, admin) = (read_all("v1"), read_all("admin/v1"));
-    let methods = client.lines().filter_map(|line| Some(format!("{}()", line.strip_prefix("  rpc ")?.split_once('(')?.0)));
+    let service = |name: &str| admin.split_once(&format!("service {name} {{")).unwrap().1.split_once("\n}").unwrap().0;
+    let services = [&client, service("ConsoleService"), service("ReportService")].concat();
+    let methods = services.lines().filter_map(|line| Some(format!("{}()", line.strip_prefix("  rpc ")?.split_once('(')?.0)));
     let mut names: BTreeSet<String> = methods.collect();
     for (message, prefix) in [("LoggedCommand", ""), ("RefundCommand", "Refund."), ("RecoveryCommand", "Recovery.")] {
         let body = admin.split_once(&format!("message {message} {{")).unwrap().1.split_once("oneof command {").unwrap().1;
         let fields = body.split_once('}').unwrap().0.lines().filter_map(|line| line.split_once(" = ")?.0.rsplit(' ').next());
         names.extend(fields.map(|field| format!("{prefix}{}", camel_case(field))));
     }
-    names.retain(|name| !["Refund", "Recovery"].contains(&name.as_str()));
+    // The two methods describe nodes, not the ledger.
+    names.retain(|name| !["Refund", "Recovery", "GetCluster()", "GetNodes()"].contains(&name.as_str()));
     names
 }
 

@@ -1,0 +1,112 @@
+//! Comparison of the console's reads with the model at their read index.
+
+use super::{by_code, counts, differs, order_mismatch, page_mismatch};
+use crate::checks::replay::lists::shown_payment_difference;
+use crate::history::{OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, Report, SalesSeen, Text};
+use crate::model::{Ledger, Order};
+
+/// The accounts that `Find` shows at most.
+const FOUND_MAX: usize = 20;
+
+/// The ledger's accounts must be indexed.
+pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Option<String> {
+    let expected = match (query, report) {
+        (Query::ListNewestOrders { account, page_size }, Report::Orders { orders, next_page_token }) => {
+            let all = ledger.orders.iter().rev().filter(|(_, order)| account.is_empty() || order.account == *account);
+            let newest: Vec<(OrderId, &Order)> = all.map(|(id, order)| (*id, order)).take(orders.len() + 1).collect();
+            return page_mismatch(&newest, orders, (*page_size, next_page_token), order_mismatch);
+        }
+        (Query::Search { order }, Report::Orders { orders, next_page_token }) => {
+            let found = Vec::from_iter(ledger.orders.get(order).map(|it| (*order, it)));
+            return page_mismatch(&found, orders, (1, next_page_token), order_mismatch);
+        }
+        (Query::ListNewestPayments { page_size }, Report::Payments { payments, next_page_token }) => {
+            let newest: Vec<_> = ledger.payments.keys().rev().take(payments.len() + 1).collect();
+            return page_mismatch(&newest, payments, (*page_size, next_page_token), |name, seen| payment(ledger, name, seen));
+        }
+        (Query::ListNewestRefunds { page_size }, Report::Payments { payments, next_page_token }) => {
+            return refunds_mismatch(ledger, payments, (*page_size, next_page_token));
+        }
+        (Query::Find { prefix }, _) => {
+            let mut accounts: Vec<Text> = ledger.accounts().filter(|id| id.starts_with(prefix.as_str())).cloned().collect();
+            accounts.sort();
+            accounts.truncate(FOUND_MAX);
+            Report::Accounts { accounts }
+        }
+        (Query::GetMoney, _) => {
+            let (totals, series) = (ledger.totals, by_code(ledger).map(counts).collect());
+            Report::Money { totals, due_idr: totals.refund_due_idr, series }
+        }
+        (Query::GetSales, _) => {
+            let totals = &ledger.totals;
+            let (orders, value_idr) = (totals.orders_issued + totals.orders_voided, totals.issued_value_idr);
+            let all = SalesSeen { orders, stamps: totals.serials_issued, value_idr, void_stamps: totals.serials_voided };
+            Report::Sales { all: Some(all) }
+        }
+        _ => return Some("the response is of a different kind than the request".into()),
+    };
+    differs(&expected, report)
+}
+
+fn payment(ledger: &Ledger, name: &PaymentName, seen: &PaymentSeen) -> Option<String> {
+    if *name != seen.payment {
+        return Some(format!("payment {} was listed where {} is next", seen.payment.payment_id, name.payment_id));
+    }
+    let field = shown_payment_difference(ledger, seen)?;
+    Some(format!("listed payment {}: {field} differs from the ledger", name.payment_id))
+}
+
+/// The list is sorted by when a refund first fell due. The model keeps that only for payments that
+/// issued nothing, so only their order is checked.
+fn refunds_mismatch(ledger: &Ledger, page: &[PaymentSeen], (page_size, next_page_token): (u32, &Text)) -> Option<String> {
+    for (at, seen) in page.iter().enumerate() {
+        if !ledger.refunds.contains_key(&seen.payment) || page[..at].iter().any(|other| other.payment == seen.payment) {
+            return Some(format!("payment {} has no refund, or was listed twice", seen.payment.payment_id));
+        }
+        if let Some(fault) = payment(ledger, &seen.payment, seen) {
+            return Some(fault);
+        }
+    }
+    if page.len() > page_size as usize || (next_page_token.is_empty() && page.len() < ledger.refunds.len()) {
+        return Some(format!("a page of size {page_size} has {} of {} refunds", page.len(), ledger.refunds.len()));
+    }
+    let unapplied = ledger.payments.iter().rev().filter(|(_, it)| it.outcome != PaymentOutcome::Applied);
+    let newest = unapplied.map(|(name, _)| name).filter(|name| ledger.refunds.contains_key(*name));
+    let shown = page.iter().filter(|seen| seen.outcome != PaymentOutcome::Applied);
+    shown.zip(newest).find_map(|(seen, name)| payment(ledger, name, seen))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::replay::queries::tests::ledger;
+
+    fn is_right(query: &Query, report: &Report) -> bool {
+        let mut ledger = ledger();
+        ledger.index_accounts();
+        mismatch(&ledger, query, report).is_none()
+    }
+
+    #[test]
+    fn sales_and_money_must_be_exact() {
+        let sales = |stamps| Report::Sales { all: Some(SalesSeen { orders: 1, stamps, value_idr: 30, void_stamps: 0 }) };
+        assert_eq!([3, 2].map(|stamps| is_right(&Query::GetSales, &sales(stamps))), [true, false]);
+        let ledger = ledger();
+        let money = |due_idr| Report::Money { totals: ledger.totals, due_idr, series: by_code(&ledger).map(counts).collect() };
+        assert_eq!([0, 1].map(|due_idr| is_right(&Query::GetMoney, &money(due_idr))), [true, false]);
+    }
+
+    #[test]
+    fn record_may_not_be_left_out() {
+        let (next_page_token, page_size) = (Text::new(), 5);
+        let no_orders = Report::Orders { orders: Vec::new(), next_page_token: next_page_token.clone() };
+        let no_payments = Report::Payments { payments: Vec::new(), next_page_token };
+        let of_account = |id: &str| is_right(&Query::ListNewestOrders { account: id.into(), page_size }, &no_orders);
+        assert_eq!(["b", "a", ""].map(of_account), [true, false, false]);
+        assert_eq!([2, 1].map(|id| is_right(&Query::Search { order: [id; 16] }, &no_orders)), [true, false]);
+        assert!(!is_right(&Query::ListNewestPayments { page_size }, &no_payments));
+        assert!(is_right(&Query::ListNewestRefunds { page_size }, &no_payments));
+        let no_accounts = Report::Accounts { accounts: Vec::new() };
+        assert_eq!(["b", "a"].map(|prefix| is_right(&Query::Find { prefix: prefix.into() }, &no_accounts)), [true, false]);
+    }
+}

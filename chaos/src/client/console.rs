@@ -1,0 +1,58 @@
+//! The reads behind the web console.
+
+use std::time::Duration;
+
+use super::accounts::{report, stamps_listed};
+use super::{Channel, call};
+use crate::history::wire::console as reports;
+use crate::history::{Outcome, Query, Text, order_text};
+use crate::proto::admin::console_service_client::ConsoleServiceClient;
+use crate::proto::admin::report_service_client::ReportServiceClient;
+use crate::proto::{admin, v1};
+
+pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duration>) -> Outcome {
+    macro_rules! get {
+        ($client:ident, $method:ident, $message:expr, $response:ident, $report:ident) => {
+            call!($client::new(admin), $method, $message, true, deadline, |it: admin::$response| {
+                report(it.mark, reports::$report(&it), stringify!($response))
+            })
+        };
+    }
+    let newest =
+        |account: Text, page_size| admin::ListNewestRequest { account_id: account.into(), page_size, ..Default::default() };
+    match query {
+        Query::ListNewestOrders { account, page_size } => {
+            get!(ReportServiceClient, list_newest_orders, newest(account, page_size), ListNewestResponse, orders)
+        }
+        Query::ListNewestPayments { page_size } => {
+            get!(ReportServiceClient, list_newest_payments, newest(Text::new(), page_size), ListNewestResponse, payments)
+        }
+        Query::ListNewestRefunds { page_size } => {
+            get!(ReportServiceClient, list_newest_refunds, newest(Text::new(), page_size), ListNewestResponse, payments)
+        }
+        Query::GetAccount { account } => {
+            let get = admin::GetAccountRequest { account_id: account.into() };
+            get!(ReportServiceClient, get_account, get, GetAccountResponse, balance)
+        }
+        Query::ListUsedStamps { account, page_size } => {
+            let list = v1::ListAccountStampsRequest { account_id: account.into(), page_size, ..Default::default() };
+            call!(ReportServiceClient::new(admin), list_used_stamps, list, true, deadline, stamps_listed)
+        }
+        Query::Find { prefix } => {
+            let find = admin::FindRequest { query: prefix.into(), page_token: String::new() };
+            get!(ReportServiceClient, find, find, FindResponse, accounts)
+        }
+        Query::Search { order } => {
+            get!(ConsoleServiceClient, search, admin::SearchRequest { query: order_text(order) }, SearchResponse, history)
+        }
+        Query::GetMoney => get!(ConsoleServiceClient, get_money, admin::GetMoneyRequest {}, GetMoneyResponse, money),
+        Query::GetSales => {
+            call!(ReportServiceClient::new(admin), get_sales, admin::GetSalesRequest::default(), true, deadline, sales_read)
+        }
+        _ => unreachable!("matched by the caller"),
+    }
+}
+
+fn sales_read(response: admin::GetSalesResponse) -> Outcome {
+    report(response.report.as_ref().and_then(|it| it.mark), reports::sales(&response), "GetSalesResponse")
+}

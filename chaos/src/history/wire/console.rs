@@ -1,0 +1,43 @@
+//! Conversion of the console's responses to a [`Report`].
+
+use super::{accounts, order, payment, totals};
+use crate::history::{Report, SalesSeen, series_code};
+use crate::proto::admin;
+
+pub(crate) fn orders(wire: &admin::ListNewestResponse) -> Option<Report> {
+    let orders = wire.records.iter().map(|record| order(record.order.as_ref()?)).collect::<Option<_>>()?;
+    Some(Report::Orders { orders, next_page_token: wire.next_page_token.as_str().into() })
+}
+
+pub(crate) fn payments(wire: &admin::ListNewestResponse) -> Option<Report> {
+    let payments = wire.records.iter().map(|record| payment(record.payment.as_ref()?)).collect::<Option<_>>()?;
+    Some(Report::Payments { payments, next_page_token: wire.next_page_token.as_str().into() })
+}
+
+pub(crate) fn balance(wire: &admin::GetAccountResponse) -> Option<Report> {
+    let series = wire.series.iter().map(|it| Some((series_code(&it.series_code)?, it.unused)));
+    Some(Report::Balance { unused: wire.unused, series: series.collect::<Option<_>>()? })
+}
+
+#[allow(clippy::unnecessary_wraps, reason = "like the other conversions")]
+pub(crate) fn accounts(wire: &admin::FindResponse) -> Option<Report> {
+    Some(Report::Accounts { accounts: wire.account_ids.iter().map(|id| id.as_str().into()).collect() })
+}
+
+pub(crate) fn history(wire: &admin::SearchResponse) -> Option<Report> {
+    let orders = wire.history.iter().filter_map(|history| history.order.as_ref()).map(order).collect::<Option<_>>()?;
+    Some(Report::Orders { orders, next_page_token: "".into() })
+}
+
+pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
+    let series = wire.stock.iter().map(|stock| accounts::series(stock.series.as_ref()?)).collect::<Option<_>>()?;
+    let mut due = wire.due_by_reason.iter().filter_map(|it| it.due);
+    let due_idr = due.try_fold(0_i64, |sum, it| sum.checked_add(it.amount_idr))?;
+    Some(Report::Money { totals: totals(wire.totals.as_ref()?), due_idr, series })
+}
+
+pub(crate) fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {
+    let Some(report) = &wire.report else { return wire.counting.then_some(Report::Sales { all: None }) };
+    let admin::Sales { orders, stamps, value_idr, void_stamps, .. } = report.all?;
+    Some(Report::Sales { all: Some(SalesSeen { orders, stamps, value_idr, void_stamps }) })
+}
