@@ -140,7 +140,12 @@ def drill(scenario: str, number: int | None, programs: dict[str, str], tool: str
     """Returns why a drill failed, or None. Without a number, the code is unchanged."""
     shutil.rmtree(run, ignore_errors=True)
     options = ["--seed", "1", "--fail-on", "safety", "--node-binary", programs["stampede"], "--out", str(run)]
-    why = failure([tool, "run", scenario, *options], {VARIABLE: str(number)})
+    command, environment = [tool, "run", scenario, *options], {VARIABLE: str(number)}
+    why = failure(command, environment)
+    # A change can keep a drill from reaching a verdict, but so can a busy machine.
+    if why and "violated" not in why:
+        shutil.rmtree(run, ignore_errors=True)
+        why = failure(command, environment)
     return why and f"{Path(scenario).name}: {why}"
 
 
@@ -161,9 +166,16 @@ def scenario_for(mutant: Mutant) -> str | None:
 
 
 def failing_test(mutant: Mutant, programs: dict[str, str]) -> str:
-    """Says whether the tests of the mutant's layer notice it."""
-    why = failure([programs[Path(mutant.file).parts[1]]], {VARIABLE: str(mutant.number)})
-    return f"only a test fails: {why}" if why else "no test fails either"
+    """Says whether the integration tests of the mutant's layer notice it."""
+    layer = Path(mutant.file).parts[1]
+    why = failure([programs[layer]], {VARIABLE: str(mutant.number)})
+    return f"tests/{layer} fails: {why}" if why else f"tests/{layer} passes too"
+
+
+def check_baseline(why: str | None) -> None:
+    """Takes the result of the unchanged code."""
+    if why:
+        sys.exit(f"the unchanged code fails, so a failure would prove nothing: {why}")
 
 
 def main() -> None:
@@ -189,17 +201,21 @@ def main() -> None:
     wanted = [mutant for mutant in parsed if mutant and (not arguments.only or mutant.number in arguments.only)]
     viable, programs = build(wanted, arguments.cargo, original, copy)
 
-    run, sample, found = arguments.folder / "run", viable[: arguments.count], 0
-    if why := judge(None, programs, arguments.tool, run):
-        sys.exit(f"the unchanged code fails, so a failure would prove nothing: {why}")
+    run, sample, found, violations = arguments.folder / "run", viable[: arguments.count], 0, 0
+    check_baseline(judge(None, programs, arguments.tool, run))
+    for name in TESTS:
+        check_baseline(failure([programs[name]], {}))
+    for needed in sorted({scenario for mutant in sample if (scenario := scenario_for(mutant))}):
+        check_baseline(drill(needed, None, programs, arguments.tool, run))
     for mutant in sample:
         why = judge(mutant.number, programs, arguments.tool, run)
         if not why and (scenario := scenario_for(mutant)):
             why = drill(scenario, mutant.number, programs, arguments.tool, run)
         found += why is not None
+        violations += why is not None and ("violated" in why or why.startswith("simulation"))
         verdict, detail = ("found   ", why) if why else ("SURVIVED", failing_test(mutant, programs))
         print(f"{verdict} {mutant.number:3} {mutant.name}\n    {detail}", flush=True)
-    print(f"{found} of {len(sample)} changes were found")
+    print(f"{found} of {len(sample)} changes were found; {found - violations} of them kept a drill from a verdict, twice")
 
 
 if __name__ == "__main__":
