@@ -231,7 +231,7 @@ pub(crate) struct RunArguments {
     #[arg(long)]
     pub(crate) plain: bool,
     /// Drill an existing cluster, in a test ledger beside its real one. The file gives its nodes'
-    /// addresses, the credentials, and the commands that kill, pause and partition the nodes.
+    /// addresses, the credentials, and the commands that inject its faults.
     #[arg(long, conflicts_with_all = ["node_binary", "keep_data"])]
     pub(crate) cluster: Option<PathBuf>,
     /// Serve /metrics on this address during the run, such as 127.0.0.1:9470; stampede_drill_active

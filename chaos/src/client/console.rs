@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::accounts::{report, stamps_listed};
 use super::{Channel, call};
 use crate::history::wire::console as reports;
-use crate::history::{Outcome, Query, Text, order_text};
+use crate::history::{Outcome, Query, order_text};
 use crate::proto::admin::console_service_client::ConsoleServiceClient;
 use crate::proto::admin::report_service_client::ReportServiceClient;
 use crate::proto::{admin, v1};
@@ -18,17 +18,21 @@ pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duratio
             })
         };
     }
-    let newest =
-        |account: Text, page_size| admin::ListNewestRequest { account_id: account.into(), page_size, ..Default::default() };
+    let newest = |account: &str, page_size, page_token: &str| admin::ListNewestRequest {
+        account_id: account.into(),
+        page_size,
+        page_token: page_token.into(),
+        ..Default::default()
+    };
     match query {
-        Query::ListNewestOrders { account, page_size } => {
-            get!(ReportServiceClient, list_newest_orders, newest(account, page_size), ListNewestResponse, orders)
+        Query::ListNewestOrders { account, page_size, page_token, .. } => {
+            get!(ReportServiceClient, list_newest_orders, newest(&account, page_size, &page_token), ListNewestResponse, orders)
         }
-        Query::ListNewestPayments { page_size } => {
-            get!(ReportServiceClient, list_newest_payments, newest(Text::new(), page_size), ListNewestResponse, payments)
+        Query::ListNewestPayments { page_size, page_token, .. } => {
+            get!(ReportServiceClient, list_newest_payments, newest("", page_size, &page_token), ListNewestResponse, payments)
         }
         Query::ListNewestRefunds { page_size } => {
-            get!(ReportServiceClient, list_newest_refunds, newest(Text::new(), page_size), ListNewestResponse, payments)
+            get!(ReportServiceClient, list_newest_refunds, newest("", page_size, ""), ListNewestResponse, payments)
         }
         Query::GetAccount { account } => {
             let get = admin::GetAccountRequest { account_id: account.into() };

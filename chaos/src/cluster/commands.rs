@@ -24,6 +24,8 @@ use crate::limits;
 
 /// How often to check whether a killed node still responds.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Room for a refusal by Kubernetes, which lists every rule that is violated.
+const QUOTED_CHARS_MAX: usize = 2_000;
 
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
 #[derive(Clone)]
@@ -68,17 +70,20 @@ impl Runner {
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
         unfinished.0.take_if(|_| ended.is_ok());
         let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.output_path.display());
-        let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: see {log}"))??;
-        ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}{}", self.last_line_after(start));
+        let see = || format!("see {log}{}", self.last_line_after(start));
+        let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: {}", see()))??;
+        ensure!(status.success(), "the command `{shown}` failed with {status}: {}", see());
         Ok(())
     }
 
-    /// Quotes the end of the file, because a drill's pod may not keep it.
+    /// Quotes the end of the file, because a drill's pod may not keep it. The line may be that of
+    /// another command of the same fault.
     fn last_line_after(&self, start: usize) -> String {
         let printed = std::fs::read(&self.output_path).unwrap_or_default();
         let printed = String::from_utf8_lossy(printed.get(start..).unwrap_or_default());
         let last = printed.lines().map(str::trim).rfind(|line| !line.is_empty());
-        last.map_or_else(String::new, |line| format!(", which ends with: {}", line.replace(char::is_control, " ")))
+        let quoted = |line: &str| line.replace(char::is_control, " ").chars().take(QUOTED_CHARS_MAX).collect::<String>();
+        last.map_or_else(String::new, |line| format!(", which ends with: {}", quoted(line)))
     }
 
     /// # Errors
@@ -219,7 +224,10 @@ mod tests {
         let runner = Runner { output_path: printed.clone(), journal };
         let recall = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
         let error = runner.run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall).await.unwrap_err();
-        assert!(error.to_string().contains("exit status: 3") && error.to_string().contains("commands.log"), "{error}");
+        assert!(
+            error.to_string().contains("exit status: 3") && error.to_string().ends_with("commands.log, which ends with: half"),
+            "{error}"
+        );
         assert_eq!(std::fs::read_to_string(&printed).unwrap(), "half\n");
         assert_eq!(undo::pending(folder.path()).unwrap().len(), 1, "it may have had its effect");
         runner.undo(&recall).await.unwrap();

@@ -1,6 +1,6 @@
 //! The cluster file, which describes an external cluster: its addresses, the credentials, and the
-//! commands that kill, pause and partition its nodes. See `docs/drills/external-cluster.md`, and
-//! the examples in `clusters/`.
+//! commands that inject its faults. See `docs/drills/external-cluster.md`, and the examples in
+//! `clusters/`.
 //!
 //! A command is a list of strings, run without a shell. `{id}` and the names of a node's
 //! `variables` are placeholders. In a link's commands, `{from}` and `{to}` are the ids of the

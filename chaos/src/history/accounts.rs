@@ -75,21 +75,27 @@ pub enum Query {
     ListRefunds {
         page_size: u32,
     },
-    /// This and the rest are the console's reads. Each list is the first page. An empty account is
-    /// no filter.
+    /// This and the rest are the console's reads. An empty account is no filter. `after` is the
+    /// position of an item.
     ListNewestOrders {
         account: Text,
         page_size: u32,
+        page_token: Text,
+        after: Option<Place>,
     },
     ListNewestPayments {
         page_size: u32,
+        page_token: Text,
+        after: Option<Place>,
     },
+    /// The first page.
     ListNewestRefunds {
         page_size: u32,
     },
     GetAccount {
         account: Text,
     },
+    /// The first page.
     ListUsedStamps {
         account: Text,
         page_size: u32,
@@ -166,11 +172,13 @@ pub enum Report {
     Accounts {
         accounts: Vec<Text>,
     },
-    /// `due_idr` is the sum over the reasons.
+    /// `due_idr` is the sum over the reasons. `oldest_due` joins both lists of refunds.
     Money {
         totals: LedgerTotals,
         due_idr: i64,
         series: Vec<SeriesSeen>,
+        free: Vec<u64>,
+        oldest_due: Vec<RefundSeen>,
     },
     /// `None` while the node counts for the first time.
     Sales {

@@ -7,6 +7,9 @@ pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
 pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
 /// Pages of an account's list. It has at most four items, and a page may be empty.
 pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
+/// A buyer's calls for one report of the console: its pages, or attempts while a node counts its sales.
+pub(crate) const CONSOLE_READS_MAX: usize = 4;
+pub(crate) const SALES_COUNT_PAUSE: std::time::Duration = std::time::Duration::from_millis(250);
 /// Events in the page that an account buyer reads.
 pub(crate) const FEED_PAGE: u32 = 20;
 /// Buyers of a prefill who behave as those of the traffic do: enough for a share of 1 % to occur.

@@ -160,10 +160,16 @@ fn sidecar_rights() -> Value {
 /// Asks in a dry run whether `pod` may get a sidecar, so that a drill is refused before its first fault.
 pub(super) fn ensure_allowed(pod: &str, image: &str, scope: &[String]) -> anyhow::Result<()> {
     let link = PodLink { from: pod.to_owned(), to: String::new(), scope: scope.to_vec() };
-    link.start(json!({"image": image, "securityContext": sidecar_rights()}), "?dryRun=All").map(drop).context(
+    let Err(error) = link.start(json!({"image": image, "securityContext": sidecar_rights()}), "?dryRun=All") else {
+        return Ok(());
+    };
+    let advice = if error.to_string().contains("violates PodSecurity") {
         "Kubernetes refuses the sidecars of slow and lossy links: label the namespace \
-         pod-security.kubernetes.io/enforce=privileged, or turn the chart's drill.linkSidecars off",
-    )
+         pod-security.kubernetes.io/enforce=privileged, or turn the chart's drill.linkSidecars off"
+    } else {
+        "failed to check whether the nodes' pods may get the sidecars of slow and lossy links"
+    };
+    Err(error.context(advice))
 }
 
 #[allow(clippy::disallowed_methods, reason = "a deadline that another machine reads")]

@@ -1,6 +1,6 @@
 //! Conversion of the console's responses to a [`Report`].
 
-use super::{accounts, order, payment, totals};
+use super::{accounts, order, payment, refund, totals};
 use crate::history::{Report, SalesSeen, series_code};
 use crate::proto::admin;
 
@@ -33,7 +33,9 @@ pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
     let series = wire.stock.iter().map(|stock| accounts::series(stock.series.as_ref()?)).collect::<Option<_>>()?;
     let mut due = wire.due_by_reason.iter().filter_map(|it| it.due);
     let due_idr = due.try_fold(0_i64, |sum, it| sum.checked_add(it.amount_idr))?;
-    Some(Report::Money { totals: totals(wire.totals.as_ref()?), due_idr, series })
+    let free = wire.stock.iter().map(|stock| stock.free).collect();
+    let oldest_due = wire.oldest_due.iter().chain(&wire.oldest_others).map(refund).collect::<Option<_>>()?;
+    Some(Report::Money { totals: totals(wire.totals.as_ref()?), due_idr, series, free, oldest_due })
 }
 
 pub(crate) fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {

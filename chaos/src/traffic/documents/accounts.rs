@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::client::{BatchCall, Gateway, Transport, consistency};
 use crate::history::wire::uploads::ACCOUNT_MARK;
@@ -173,10 +173,11 @@ impl AccountBuyer {
             return Ok(());
         }
         let (account, page_size) = (self.account.clone(), self.rng.random_range(1..=20));
+        let filter = if self.rng.random() { account.clone() } else { Text::new() };
         let reads = [
             Query::GetSales,
-            Query::ListNewestOrders { account: if self.rng.random() { account.clone() } else { Text::new() }, page_size },
-            Query::ListNewestPayments { page_size },
+            Query::ListNewestOrders { account: filter, page_size, page_token: Text::new(), after: None },
+            Query::ListNewestPayments { page_size, page_token: Text::new(), after: None },
             Query::ListNewestRefunds { page_size },
             // It matches at most ten accounts.
             Query::Find { prefix: account[..account.len() - 1].into() },
@@ -185,7 +186,16 @@ impl AccountBuyer {
             Query::GetAccount { account: account.clone() },
             Query::ListUsedStamps { account, page_size },
         ];
-        self.query(reads[self.number as usize % reads.len()].clone()).await.map(drop)
+        let mut read = reads[self.number as usize % reads.len()].clone();
+        for _ in 0..limits::CONSOLE_READS_MAX {
+            let Some(answer) = self.query(read.clone()).await? else { break };
+            if matches!(&answer, ReadAnswer::Report(report) if **report == Report::Sales { all: None }) {
+                sleep(limits::SALES_COUNT_PAUSE).await;
+            } else if !advance_page(&mut read, answer) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Seals and verifies a stamp, and redeems its receipts. The role of a drill on an external
@@ -251,6 +261,18 @@ fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
             let Report::Stamps { mut stamps, next_page_token } = *report else { return false };
             (*page_token, *after) = (next_page_token, stamps.pop().map(|stamp| stamp.code).or(after.take()));
             !page_token.is_empty()
+        }
+        (
+            Query::ListNewestOrders { page_token, after, .. } | Query::ListNewestPayments { page_token, after, .. },
+            ReadAnswer::Report(report),
+        ) => {
+            (*page_token, *after) = match *report {
+                Report::Orders { orders, next_page_token } => (next_page_token, orders.last().map(|it| it.placed)),
+                Report::Payments { payments, next_page_token } => (next_page_token, payments.last().map(|it| it.recorded)),
+                _ => return false,
+            };
+            // After an empty page, the checker would not know where the next one starts.
+            !page_token.is_empty() && after.is_some()
         }
         _ => false,
     }

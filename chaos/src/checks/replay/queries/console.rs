@@ -1,18 +1,20 @@
 //! Comparison of the console's reads with the model at their read index.
 
 use super::{by_code, counts, differs, order_mismatch, page_mismatch};
+use crate::checks::replay::differences::whole_refund_difference;
 use crate::checks::replay::lists::shown_payment_difference;
-use crate::history::{OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, Report, SalesSeen, Text};
+use crate::history::{OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, SalesSeen, Text};
 use crate::model::{Ledger, Order};
 
-/// The accounts that `Find` shows at most.
-const FOUND_MAX: usize = 20;
+/// The most accounts that `Find` shows, and the most refunds in a list of `GetMoney`.
+const LISTED_MAX: usize = 20;
 
 /// The ledger's accounts must be indexed.
 pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Option<String> {
     let expected = match (query, report) {
-        (Query::ListNewestOrders { account, page_size }, Report::Orders { orders, next_page_token }) => {
-            let all = ledger.orders.iter().rev().filter(|(_, order)| account.is_empty() || order.account == *account);
+        (Query::ListNewestOrders { account, page_size, after, .. }, Report::Orders { orders, next_page_token }) => {
+            let older = ledger.orders.iter().rev().skip_while(|(_, order)| after.is_some_and(|after| order.placed >= after));
+            let all = older.filter(|(_, order)| account.is_empty() || order.account == *account);
             let newest: Vec<(OrderId, &Order)> = all.map(|(id, order)| (*id, order)).take(orders.len() + 1).collect();
             return page_mismatch(&newest, orders, (*page_size, next_page_token), order_mismatch);
         }
@@ -20,8 +22,9 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
             let found = Vec::from_iter(ledger.orders.get(order).map(|it| (*order, it)));
             return page_mismatch(&found, orders, (1, next_page_token), order_mismatch);
         }
-        (Query::ListNewestPayments { page_size }, Report::Payments { payments, next_page_token }) => {
-            let newest: Vec<_> = ledger.payments.keys().rev().take(payments.len() + 1).collect();
+        (Query::ListNewestPayments { page_size, after, .. }, Report::Payments { payments, next_page_token }) => {
+            let older = ledger.payments.iter().rev().skip_while(|(_, it)| after.is_some_and(|after| it.recorded >= after));
+            let newest: Vec<_> = older.map(|(name, _)| name).take(payments.len() + 1).collect();
             return page_mismatch(&newest, payments, (*page_size, next_page_token), |name, seen| payment(ledger, name, seen));
         }
         (Query::ListNewestRefunds { page_size }, Report::Payments { payments, next_page_token }) => {
@@ -30,12 +33,16 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
         (Query::Find { prefix }, _) => {
             let mut accounts: Vec<Text> = ledger.accounts().filter(|id| id.starts_with(prefix.as_str())).cloned().collect();
             accounts.sort();
-            accounts.truncate(FOUND_MAX);
+            accounts.truncate(LISTED_MAX);
             Report::Accounts { accounts }
         }
-        (Query::GetMoney, _) => {
+        (Query::GetMoney, Report::Money { oldest_due, .. }) => {
+            if let Some(fault) = oldest_due_mismatch(ledger, oldest_due) {
+                return Some(fault);
+            }
+            let free = by_code(ledger).map(|(_, series)| series.free()).collect();
             let (totals, series) = (ledger.totals, by_code(ledger).map(counts).collect());
-            Report::Money { totals, due_idr: totals.refund_due_idr, series }
+            Report::Money { totals, due_idr: totals.refund_due_idr, series, free, oldest_due: oldest_due.clone() }
         }
         (Query::GetSales, _) => {
             let totals = &ledger.totals;
@@ -54,6 +61,18 @@ fn payment(ledger: &Ledger, name: &PaymentName, seen: &PaymentSeen) -> Option<St
     }
     let field = shown_payment_difference(ledger, seen)?;
     Some(format!("listed payment {}: {field} differs from the ledger", name.payment_id))
+}
+
+fn oldest_due_mismatch(ledger: &Ledger, shown: &[RefundSeen]) -> Option<String> {
+    let due = ledger.refunds_due.len();
+    if !(due.min(LISTED_MAX)..=due).contains(&shown.len()) {
+        return Some(format!("{} of {due} refunds due were listed", shown.len()));
+    }
+    shown.iter().find_map(|seen| {
+        let is_due = ledger.refunds.get(&seen.payment).is_some_and(|refund| refund.settled.is_none());
+        let field = if is_due { whole_refund_difference(ledger, &seen.payment, seen)? } else { "that it is due" };
+        Some(format!("the refund of payment {}: {field} differs from the ledger", seen.payment.payment_id))
+    })
 }
 
 /// The list is sorted by when a refund first fell due. The model keeps that only for payments that
@@ -92,8 +111,11 @@ mod tests {
         let sales = |stamps| Report::Sales { all: Some(SalesSeen { orders: 1, stamps, value_idr: 30, void_stamps: 0 }) };
         assert_eq!([3, 2].map(|stamps| is_right(&Query::GetSales, &sales(stamps))), [true, false]);
         let ledger = ledger();
-        let money = |due_idr| Report::Money { totals: ledger.totals, due_idr, series: by_code(&ledger).map(counts).collect() };
-        assert_eq!([0, 1].map(|due_idr| is_right(&Query::GetMoney, &money(due_idr))), [true, false]);
+        let is_money_right = |(due_idr, free)| {
+            let (totals, series) = (ledger.totals, by_code(&ledger).map(counts).collect());
+            is_right(&Query::GetMoney, &Report::Money { totals, due_idr, series, free: vec![free], oldest_due: Vec::new() })
+        };
+        assert_eq!([(0, 6), (1, 6), (0, 9)].map(is_money_right), [true, false, false]);
     }
 
     #[test]
@@ -101,10 +123,19 @@ mod tests {
         let (next_page_token, page_size) = (Text::new(), 5);
         let no_orders = Report::Orders { orders: Vec::new(), next_page_token: next_page_token.clone() };
         let no_payments = Report::Payments { payments: Vec::new(), next_page_token };
-        let of_account = |id: &str| is_right(&Query::ListNewestOrders { account: id.into(), page_size }, &no_orders);
+        let of_account = |id: &str| {
+            is_right(
+                &Query::ListNewestOrders { account: id.into(), page_size, page_token: Text::new(), after: None },
+                &no_orders,
+            )
+        };
         assert_eq!(["b", "a", ""].map(of_account), [true, false, false]);
         assert_eq!([2, 1].map(|id| is_right(&Query::Search { order: [id; 16] }, &no_orders)), [true, false]);
-        assert!(!is_right(&Query::ListNewestPayments { page_size }, &no_payments));
+        let is_end = |log_index| {
+            let after = Some(crate::history::Place { log_index, offset: 0 });
+            is_right(&Query::ListNewestPayments { page_size, page_token: "next".into(), after }, &no_payments)
+        };
+        assert_eq!([3, 4].map(is_end), [true, false]);
         assert!(is_right(&Query::ListNewestRefunds { page_size }, &no_payments));
         let no_accounts = Report::Accounts { accounts: Vec::new() };
         assert_eq!(["b", "a"].map(|prefix| is_right(&Query::Find { prefix: prefix.into() }, &no_accounts)), [true, false]);
