@@ -228,9 +228,20 @@ impl<N: LedgerNode> Refunder<N> {
     /// Records a new link, and returns its refund as it then is.
     async fn record_link(&self, link: &Link) -> Result<Option<Records>, Failure> {
         let Some(records) = self.records(&link.payment, Consistency::Linearizable).await? else { return Ok(None) };
-        let Some(step) = records.adopt_link(link) else { return Ok(Some(records)) };
+        let link = self.refreshed(link.clone(), &records, self.deadline()).await?;
+        let Some(step) = records.adopt_link(&link) else { return Ok(Some(records)) };
         self.take(&records, step).await?;
         self.records(&link.payment, Consistency::Linearizable).await
+    }
+
+    /// Asks Xendit again if `records`, which were read after its answer, say that the link has failed.
+    /// Otherwise a link that failed in between would look like a difference between the books.
+    async fn refreshed(&self, link: Link, records: &Records, deadline: Instant) -> Result<Link, Failure> {
+        if link.state == TransferState::Failed || records.payment.failure(&link.reference).is_none() {
+            return Ok(link);
+        }
+        let found = self.xendit()?.link(link.reference.as_str(), deadline).await;
+        Ok(found.map_err(|why| unavailable(Source::Xendit, &why))?.unwrap_or(link))
     }
 
     /// Records what Xendit says now about the payout that a notification names.
@@ -241,16 +252,13 @@ impl<N: LedgerNode> Refunder<N> {
         let (deadline, xendit) = (Instant::now() + within, self.xendit()?);
         let unknown = |why: &str| Ok(LinkNotice::Unknown(why.to_owned()));
         let Some(id) = id(&payout_id.into()) else { return unknown("the payout has no valid id") };
-        let look_up = async || xendit.link(id.as_str(), deadline).await.map_err(|why| unavailable(Source::Xendit, &why));
         let recorded = async {
-            let Some(mut link) = look_up().await? else { return unknown("Xendit has no payout link of ours with this id") };
+            let found = xendit.link(id.as_str(), deadline).await.map_err(|why| unavailable(Source::Xendit, &why))?;
+            let Some(link) = found else { return unknown("Xendit has no payout link of ours with this id") };
             let Some(records) = self.records(&link.payment, Consistency::Linearizable).await? else {
                 return unknown("the payout link names no recorded refund");
             };
-            // The ledger may be newer than that answer.
-            if link.state != TransferState::Failed && records.payment.failure(&link.reference).is_some() {
-                link = look_up().await?.unwrap_or(link);
-            }
+            let link = self.refreshed(link, &records, deadline).await?;
             let Some(step) = records.adopt_link(&link) else { return Ok(LinkNotice::Replayed) };
             let differs = matches!(step, RefundStep::Defer { .. } | RefundStep::Fail { obstacle: Obstacle::BooksDiffer, .. });
             match self.take(&records, step).await? {

@@ -50,6 +50,8 @@ pub(super) struct Books {
     /// The payment and the key of each request to pay.
     pub(super) requests: Vec<(String, String)>,
     pub(super) midtrans_error: Option<u16>,
+    /// While set, a POST has its effect, and its response waits.
+    pub(super) holds_responses: bool,
     /// Every call's method and target.
     pub(super) calls: Vec<String>,
 }
@@ -96,6 +98,9 @@ fn serve(stream: TcpStream, books: &Mutex<Books>) -> io::Result<()> {
         (false, _) => Some((401, json!({"error_code": "INVALID_API_KEY"}))),
     };
     let Some((status, body)) = response else { return stream.read_to_end(&mut Vec::new()).map(drop) };
+    while call.starts_with("POST") && books.lock().holds_responses {
+        std::thread::sleep(std::time::Duration::from_millis(5));
+    }
     let body = body.to_string();
     write!(stream.get_mut(), "HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len())
 }

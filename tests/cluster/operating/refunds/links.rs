@@ -94,6 +94,22 @@ fn link_pays_once_and_its_address_is_not_kept() {
 }
 
 #[test]
+fn link_that_fails_before_its_creation_is_recorded_needs_no_clerk() {
+    let shop = Shop::paying(1);
+    shop.owe_by_link("t-1", &[]);
+    shop.gateways.books().holds_responses = true;
+    let (address, path) = (shop.cluster.client_address(shop.node), format!("/v1/payments/{}/payout-link", name_of("t-1")));
+    let asking = std::thread::spawn(move || super::http(&address, &path, Some(&json!({"email": EMAIL}))));
+    until("Xendit has made the link", || !shop.gateways.books().links.is_empty());
+    shop.notify("xendit", &shop.end_link(0, "VOIDED"));
+    shop.gateways.books().holds_responses = false;
+    asking.join().unwrap();
+    let refund = &shop.payment("t-1")["refund"];
+    assert_eq!(json!([refund["state"], refund["obstacle"]]), json!(["needs_destination", "link_failed"]));
+    assert_eq!(shop.link("t-1"), "https://payout.example/link-2");
+}
+
+#[test]
 fn unknown_outcome_never_leads_to_a_second_link() {
     let shop = Shop::paying(1);
     shop.owe_by_link("py-1", &[Unanswered("PENDING")]);
