@@ -179,6 +179,13 @@ fn receipt_of_an_order_that_was_paid_again_makes_its_money_a_refund() {
 }
 
 #[test]
+fn receipt_issues_nothing_for_money_that_has_gone_back() {
+    let mut story = restored();
+    story.all([pay("p2", 2, 20_000), payout("p2", 20_000, "t"), sale(2, 3, 2)]);
+    assert_eq!((story.totals().serials_issued, story.totals().refunds_due()), (3, 0));
+}
+
+#[test]
 fn cancelled_order_takes_all_its_receipts_and_another_accounts_order_none() {
     let mut story = restored();
     story.all([place(2, "ani", "A24", 2), Command::CancelOrder { order: order_id(2) }, place(3, "budi", "A24", 1)]);
@@ -325,6 +332,17 @@ fn lease_covers_reservations_and_delays_a_late_payment_instead_of_refunding_it()
     story.all([lease(3, Some(9)), stamp_document(1, 1)]);
     story.refuses(stamp_document(1, 2), Refusal::LeaseExhausted);
     story.all([lease(4, None), stamp_document(1, 2)]);
+}
+
+#[test]
+fn lease_outlasts_a_renewal_of_other_series_but_not_a_change_of_target() {
+    let without_ceilings = |revision, target: &str| {
+        RecoveryCommand::SetLeases(LeaseChange { revision, target: Some(target.into()), record: 1, ceilings: Vec::new() })
+            .into()
+    };
+    let mut story = Story::sold();
+    story.all([lease(0, Some(50)), without_ceilings(1, "t"), place(2, "ani", "A24", 1), without_ceilings(2, "other")]);
+    story.refuses(place(3, "ani", "A24", 1), Refusal::LeaseExhausted);
 }
 
 #[test]

@@ -67,6 +67,14 @@ fn open_attempt_excludes_every_other_payout() {
 }
 
 #[test]
+fn number_of_a_failed_attempt_is_not_used_again() {
+    let mut books = Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    books.does([start(1), fail_attempt(1, Obstacle::MethodNotRefundable, None)]);
+    books.refuses(&start_link(1, 1), Refusal::AttemptStale);
+    books.does([start_link(2, 1)]);
+}
+
+#[test]
 fn payout_and_its_notification_count_once_in_either_order() {
     let total = ReversedAmount::Total(idr(15_000));
     let (payout, notification) = (paid_out(1, PaidOut::Refund(total), "key"), reverse("p", "refund-15000", total));
