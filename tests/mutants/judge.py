@@ -132,8 +132,8 @@ def failure(command: list[str], environment: dict[str, str]) -> str | None:
             process.send_signal(signal.SIGINT)
             process.communicate()
             return "timed out"
-    telling = re.search(r"^(safety\s.*|test .* FAILED|seed \d+: .*|error.*|.*panicked.*)$", output, re.MULTILINE)
-    return None if process.returncode == 0 else telling[0][:160] if telling else f"exit code {process.returncode}"
+    telling = re.search(r"^(safety\s.*|test .* FAILED|seed \d+: .*|.*guards\.\w+: .*|error.*|.*panicked.*)$", output, re.MULTILINE)
+    return None if process.returncode == 0 else telling[0][:240] if telling else f"exit code {process.returncode}"
 
 
 def drill(scenario: str, number: int | None, programs: dict[str, str], tool: str, run: Path) -> str | None:

@@ -67,7 +67,7 @@ pub async fn inject(
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
-    inject_until(std::future::pending(), context, plan, guards, phase_start, on_effect).await
+    inject_until(std::future::pending(), context, (plan, false), guards, phase_start, on_effect).await
 }
 
 impl ActiveFaults {

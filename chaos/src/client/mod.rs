@@ -271,21 +271,35 @@ impl Client {
     /// # Errors
     /// The history can no longer be written; nothing may be sent any more.
     pub async fn send(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
-        let node = self.node(call.node);
+        self.send_after(0, call, beside).await
+    }
+
+    /// As [`Self::send`], for a request that has had so many unknown outcomes. Beyond a few, each
+    /// doubles the deadline. Otherwise an overloaded cluster could finish every retry just too late.
+    pub(crate) async fn send_after(
+        &self,
+        unknowns: u32,
+        call: Call,
+        beside: Option<ExtraRecord>,
+    ) -> Result<CallResult, HistoryClosed> {
+        let (node, deadline) = (self.node(call.node), deadline_after(unknowns, self.attempt_deadline));
+        // All calls on a stream have one deadline.
+        let leaves_stream = matches!(call.way, Transport::Stream) && deadline > self.attempt_deadline;
+        let call = if leaves_stream { Call { way: Transport::Unary { deadline_on_wire: true }, ..call } } else { call };
         let result = match call.way {
             Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Transport::Unary { deadline_on_wire } => {
                 // tonic's channel times out at exactly the deadline that it sends. The node's own
                 // error arrives in time only because the node responds a little earlier.
-                let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
+                let wire_deadline = deadline_on_wire.then_some(deadline);
                 let answer =
                     call_unary(node.unary_for(&call.request), call.request.clone(), wire_deadline, Arc::clone(&self.receipts))
                         .boxed();
-                self.send_single(node, call, answer, self.attempt_deadline, beside).await
+                self.send_single(node, call, answer, deadline, beside).await
             }
             Transport::Rest { deadline_on_wire } => {
-                let answer = self.call_rest(node, call.request.clone(), deadline_on_wire.then_some(self.attempt_deadline));
-                self.send_single(node, call, answer, self.attempt_deadline, beside).await
+                let answer = self.call_rest(node, call.request.clone(), deadline_on_wire.then_some(deadline));
+                self.send_single(node, call, answer, deadline, beside).await
             }
             Transport::Webhook(gateway) | Transport::ReversalWebhook(gateway, _) => {
                 let answer = node.webhook.get().post(gateway, call.clone()).boxed();
@@ -367,6 +381,11 @@ impl Client {
         });
         Outcome::Unknown { why: format!("no answer within {} ms", deadline.as_millis()).into() }
     }
+}
+
+fn deadline_after(unknowns: u32, first: Duration) -> Duration {
+    let doublings = unknowns.saturating_sub(limits::UNKNOWNS_AT_FIRST_DEADLINE);
+    first.saturating_mul(2_u32.saturating_pow(doublings)).min(limits::RETRY_DEADLINE_MAX).max(first)
 }
 
 /// Ensures that each recorded call gets an outcome, even if its caller is cancelled.
@@ -475,5 +494,12 @@ mod tests {
         let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
         assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");
         assert!(matches!(send(&Request::GetPolicy).await, Outcome::Unknown { .. }), "and so have operators");
+    }
+
+    #[test]
+    fn deadline_doubles_after_a_few_timeouts_up_to_a_limit() {
+        let after = |unknowns, first_ms| deadline_after(unknowns, Duration::from_millis(first_ms)).as_millis();
+        assert_eq!([0, 2, 3, 4, 7, u32::MAX].map(|unknowns| after(unknowns, 100)), [100, 100, 200, 400, 3_000, 3_000]);
+        assert_eq!(after(9, 5_000), 5_000);
     }
 }

@@ -98,7 +98,7 @@ impl Injection<'_> {
 
     /// Waits until all other nodes have purged their logs beyond `index`, so that only a snapshot
     /// has the next entries.
-    async fn wait_purged(&self, index: u64) -> bool {
+    pub(super) async fn wait_purged(&self, index: u64) -> bool {
         let running = || self.cluster.nodes().iter().filter(|node| node.is_running());
         poll_until(limits::PURGED_WITHIN, || async {
             for node in running() {

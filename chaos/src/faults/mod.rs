@@ -79,13 +79,15 @@ pub struct InjectionReport {
 pub(crate) async fn inject_until(
     end: impl Future<Output = ()>,
     surroundings: InjectionContext<'_>,
-    plan: &Plan,
+    (plan, needs_snapshot_install): (&Plan, bool),
     guards: &Guards,
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
     let InjectionContext { cluster, provider, recorder, log } = surroundings;
-    let injection = |fault| Injection { cluster, provider, recorder, log, fault };
+    let kills = plan.faults.iter().filter(|fault| needs_snapshot_install && fault.kind == FaultKind::KillFollower);
+    let lasts_until_purged = kills.map(|fault| fault.number).next();
+    let injection = |fault| Injection { cluster, provider, recorder, log, fault, lasts_until_purged };
     let mut injected = InjectionReport::default();
     let mut schedule = Schedule::new(plan, phase_start);
     let mut end = std::pin::pin!(end);
@@ -127,6 +129,9 @@ struct Injection<'a> {
     recorder: &'a Recorder,
     log: &'a LogFile,
     fault: &'a PlannedFault,
+    /// The number of the kill that lasts until its node needs a snapshot. A slow machine would not
+    /// write enough entries in the planned time.
+    lasts_until_purged: Option<u32>,
 }
 
 impl Injection<'_> {
@@ -219,7 +224,15 @@ impl Injection<'_> {
             took_effect |= by_fault;
             problems.extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
         }
-        sleep(self.fault.lasts()).await;
+        let lasts = sleep(self.fault.lasts());
+        if self.lasts_until_purged == Some(self.fault.number) && self.cluster.nodes().iter().all(Node::is_local) {
+            let last_index = self.cluster.statuses().await.iter().map(|(_, status)| status.last_log_index).max();
+            lasts.await;
+            // V20 reports a failure.
+            self.wait_purged(last_index.unwrap_or_default()).await;
+        } else {
+            lasts.await;
+        }
         for target in &hit {
             self.cluster.node(target.node).start().await?;
         }

@@ -18,19 +18,32 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::{Guards, MoneyAtRisk};
 
-/// Waits until a guard trips, and returns the reason.
+/// Waits until a guard trips, and returns the reason with what the nodes that are down have said.
 pub(super) async fn trip(
     guards: &Guards,
     folder: &Path,
     cluster: &Cluster,
     (alerts, recorder): (Option<&AlertWatch>, &Recorder),
 ) -> String {
-    tokio::select! {
+    let reason = tokio::select! {
         Some(reason) = OptionFuture::from(guards.real_traffic.map(|limit| real_traffic::trip(limit, cluster))) => reason,
         Some(reason) = OptionFuture::from(alerts.map(|alerts| alerts.trip(recorder))) => reason,
         reason = watch_time_and_disk(guards, folder) => reason,
         reason = watch_nodes(guards, cluster) => reason,
-    }
+    };
+    let causes = cluster.nodes().iter().filter_map(|node| {
+        let waiting = node.is_running().then(|| node.last_words().ok()).flatten().and_then(|log| repair_awaited(&log));
+        let waiting = waiting.map(|cause| format!("node {} waits for a repair: {cause}", node.id()));
+        waiting.or_else(|| node.unexpected_exit_reports().pop())
+    });
+    [reason].into_iter().chain(causes).collect::<Vec<_>>().join("; ")
+}
+
+/// Returns the cause, if the last line of a node's log says that it waits for a repair.
+fn repair_awaited(log: &str) -> Option<String> {
+    let line: serde_json::Value = serde_json::from_str(log.lines().next_back()?).ok()?;
+    let cause = line["detail"].as_str().filter(|_| line["event"] == "repair_waiting")?;
+    Some(cause.replace(char::is_control, " "))
 }
 
 async fn watch_time_and_disk(guards: &Guards, folder: &Path) -> String {
@@ -125,6 +138,13 @@ pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cause_of_a_repair_is_quoted_only_while_the_node_waits() {
+        let waiting = r#"{"event":"repair_waiting","detail":"snapshot 5 is\ncorrupt"}"#;
+        assert_eq!(repair_awaited(&format!("cut line\n{waiting}\n")).unwrap(), "snapshot 5 is corrupt");
+        assert_eq!([repair_awaited(&format!("{waiting}\n{{}}\n")), repair_awaited("")], [None, None]);
+    }
     use crate::proto::admin::Totals;
     use crate::scenario::{Size, Span};
 

@@ -308,9 +308,9 @@ impl Phases<'_> {
             recorder: self.recorder,
             log: &log,
         };
+        let plan = (self.planned, scenario.required.snapshot_installs > 0);
         let injected =
-            faults::inject_until(load.wait_bulk_done(), surroundings, self.planned, &scenario.guards, faults_from, on_effect)
-                .await;
+            faults::inject_until(load.wait_bulk_done(), surroundings, plan, &scenario.guards, faults_from, on_effect).await;
         let injected = aftermath.note_unavailable_node(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {

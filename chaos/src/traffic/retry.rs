@@ -155,7 +155,8 @@ pub(crate) struct PendingRequest<'a> {
     request: Option<Request>,
     attempts: u32,
     in_flight: bool,
-    is_unknown: bool,
+    /// The attempts whose outcome is unknown.
+    unknowns: u32,
 }
 
 impl<'a> PendingRequest<'a> {
@@ -163,17 +164,17 @@ impl<'a> PendingRequest<'a> {
         if let Some(records) = &market.records {
             records.note_request(&request);
         }
-        Self { market, request: Some(request), attempts: 0, in_flight: false, is_unknown: false }
+        Self { market, request: Some(request), attempts: 0, in_flight: false, unknowns: 0 }
     }
 
     /// Sends one attempt, through REST if the seed says so, and records whether its outcome is unknown.
     pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
-        let _permit = if self.is_unknown { self.market.retry_budget.of(&call.request).acquire().await.ok() } else { None };
+        let _permit = if self.unknowns > 0 { self.market.retry_budget.of(&call.request).acquire().await.ok() } else { None };
         let (purpose, way) = (call.purpose, call.way);
         let call = Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
         self.attempts += 1;
         self.in_flight = true;
-        let answer = self.market.client.send(call, beside).await;
+        let answer = self.market.client.send_after(self.unknowns, call, beside).await;
         self.in_flight = false;
         if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &self.request, &answer)
         {
@@ -186,8 +187,8 @@ impl<'a> PendingRequest<'a> {
         }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
-            if !self.is_unknown {
-                self.is_unknown = true;
+            self.unknowns += 1;
+            if self.unknowns == 1 {
                 self.market.gauges.unknown_now.fetch_add(1, Ordering::Relaxed);
             }
         }
@@ -206,10 +207,10 @@ impl<'a> PendingRequest<'a> {
 
 impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
-        if self.is_unknown {
+        if self.unknowns > 0 {
             self.market.gauges.unknown_now.fetch_sub(1, Ordering::Relaxed);
         }
-        let may_have_happened = self.is_unknown || self.in_flight;
+        let may_have_happened = self.unknowns > 0 || self.in_flight;
         if let Some(request) = self.request.take().filter(|_| may_have_happened) {
             self.market.left_unknown.lock().push(request);
         }
