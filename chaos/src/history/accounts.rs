@@ -174,7 +174,7 @@ pub enum Report {
     },
     /// `due_idr` is the sum over the reasons. `oldest_due` joins both lists of refunds.
     Money {
-        totals: LedgerTotals,
+        totals: Box<LedgerTotals>,
         due_idr: i64,
         series: Vec<SeriesSeen>,
         free: Vec<u64>,

@@ -144,6 +144,9 @@ impl Loss {
 
     fn note_new(&mut self, invoke: &Invoke, outcome: &Outcome) {
         match (&invoke.request, outcome) {
+            // A node that has just joined has not applied the restore. V11 checks its answer at its index.
+            (Request::VerifySerial { .. }, Outcome::Read(read))
+                if !invoke.request.is_linearizable() && read.read_index.is_some_and(|index| index <= self.kept_through()) => {}
             (Request::VerifySerial { code, .. }, Outcome::Read(read)) if !self.has_receipts => {
                 let is_in_gap = read.answer == ReadAnswer::SerialInGap;
                 self.verifications.push(Verification { op: invoke.op.0, code: code.clone(), is_in_gap });

@@ -35,7 +35,7 @@ pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
     let due_idr = due.try_fold(0_i64, |sum, it| sum.checked_add(it.amount_idr))?;
     let free = wire.stock.iter().map(|stock| stock.free).collect();
     let oldest_due = wire.oldest_due.iter().chain(&wire.oldest_others).map(refund).collect::<Option<_>>()?;
-    Some(Report::Money { totals: totals(wire.totals.as_ref()?), due_idr, series, free, oldest_due })
+    Some(Report::Money { totals: Box::new(totals(wire.totals.as_ref()?)), due_idr, series, free, oldest_due })
 }
 
 pub(crate) fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {

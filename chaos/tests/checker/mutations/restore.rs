@@ -133,6 +133,29 @@ fn v24_lost_serial_verifies_as_unknown() {
 }
 
 #[test]
+fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
+    let stale_unknown = |is_of_empty_node: bool| {
+        altered(|run| {
+            let Return { op, outcome: Outcome::Read(read), .. } = verification(run) else { unreachable!() };
+            read.answer = ReadAnswer::SerialUnknown;
+            if is_of_empty_node {
+                (read.read_index, read.ledger_time_ms) = (Some(0), 0);
+            }
+            let op = *op;
+            for record in &mut run.records {
+                if let Record::Invoke(Invoke { op: its, request: Request::VerifySerial { consistency, .. }, .. }) = record
+                    && *its == op
+                {
+                    *consistency = Consistency::Stale;
+                }
+            }
+        })
+    };
+    assert_eq!(finding(&verdict_of(&stale_unknown(true)), "V24").violations, 0);
+    assert_violated(&stale_unknown(false), "V24", "was not verified as in a gap");
+}
+
+#[test]
 fn v24_restore_commands_without_a_restore() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let skip = admin::logged_command::Command::SkipSerials(admin::SkipSerials { series_code: "A24".into(), floor: 0 });

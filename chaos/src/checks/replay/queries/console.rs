@@ -41,8 +41,8 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
                 return Some(fault);
             }
             let free = by_code(ledger).map(|(_, series)| series.free()).collect();
-            let (totals, series) = (ledger.totals, by_code(ledger).map(counts).collect());
-            Report::Money { totals, due_idr: totals.refund_due_idr, series, free, oldest_due: oldest_due.clone() }
+            let (totals, series) = (Box::new(ledger.totals), by_code(ledger).map(counts).collect());
+            Report::Money { totals, due_idr: ledger.totals.refund_due_idr, series, free, oldest_due: oldest_due.clone() }
         }
         (Query::GetSales, _) => {
             let totals = &ledger.totals;
@@ -112,7 +112,7 @@ mod tests {
         assert_eq!([3, 2].map(|stamps| is_right(&Query::GetSales, &sales(stamps))), [true, false]);
         let ledger = ledger();
         let is_money_right = |(due_idr, free)| {
-            let (totals, series) = (ledger.totals, by_code(&ledger).map(counts).collect());
+            let (totals, series) = (Box::new(ledger.totals), by_code(&ledger).map(counts).collect());
             is_right(&Query::GetMoney, &Report::Money { totals, due_idr, series, free: vec![free], oldest_due: Vec::new() })
         };
         assert_eq!([(0, 6), (1, 6), (0, 9)].map(is_money_right), [true, false, false]);
