@@ -31,6 +31,7 @@ mod refunds;
 mod renewing;
 mod rest;
 mod sealer;
+mod sent_call;
 mod slots;
 mod stream;
 mod unary;
@@ -45,6 +46,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
+pub(crate) use self::sent_call::SentCall;
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
 use crate::host::network::{Dialer, Role};
 use crate::limits;
@@ -386,30 +388,6 @@ impl Client {
 fn deadline_after(unknowns: u32, first: Duration) -> Duration {
     let doublings = unknowns.saturating_sub(limits::UNKNOWNS_AT_FIRST_DEADLINE);
     first.saturating_mul(2_u32.saturating_pow(doublings)).min(limits::RETRY_DEADLINE_MAX).max(first)
-}
-
-/// Ensures that each recorded call gets an outcome, even if its caller is cancelled.
-pub(crate) struct SentCall<'a> {
-    op: OpId,
-    recorder: &'a Recorder,
-    is_settled: bool,
-}
-
-impl SentCall<'_> {
-    fn settle(mut self, at_ns: u64, outcome: Outcome) -> Result<(), HistoryClosed> {
-        self.is_settled = true;
-        self.recorder.record(Record::Return(Return { op: self.op, at_ns, outcome }))
-    }
-}
-
-impl Drop for SentCall<'_> {
-    fn drop(&mut self) {
-        if !self.is_settled {
-            let outcome = Outcome::Unknown { why: "the drill stopped waiting".into() };
-            // A closed history ends the run elsewhere.
-            let _closed = self.recorder.record(Record::Return(Return { op: self.op, at_ns: self.recorder.now_ns(), outcome }));
-        }
-    }
 }
 
 fn record_invoke(

@@ -234,7 +234,7 @@ impl<N: LedgerNode> Refunder<N> {
         self.records(&link.payment, Consistency::Linearizable).await
     }
 
-    /// Asks Xendit again if `records`, which were read after its answer, say that the link has failed.
+    /// Asks Xendit again if `records`, read after its answer, say that the link has failed.
     /// Otherwise a link that failed in between would look like a difference between the books.
     async fn refreshed(&self, link: Link, records: &Records, deadline: Instant) -> Result<Link, Failure> {
         if link.state == TransferState::Failed || records.payment.failure(&link.reference).is_none() {
