@@ -20,7 +20,6 @@ mod accounts;
 mod batch;
 mod channel;
 mod classify;
-mod console;
 mod convert;
 mod failures;
 mod notices;

@@ -1,7 +1,7 @@
 //! Retries with backoff: a request is sent to each node in turn until its outcome is known.
 //!
 //! A call that timed out may still be waiting in a node, so its retry adds to the load that delayed
-//! it. The [`RetryBudget`] keeps such retries from sustaining an overload.
+//! it. A retry budget keeps such retries from sustaining an overload.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

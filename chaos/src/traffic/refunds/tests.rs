@@ -34,7 +34,7 @@ fn reply(ending: Ending) -> Option<Value> {
 }
 
 fn refund_half(provider: &Arc<RefundProvider>) -> Option<Value> {
-    reply(provider.route(&HttpMethod::POST, "/v2/m-1-b/refund", "", &json!({ "refund_key": "k-1", "amount": 10_000 })))
+    reply(provider.route(&HttpMethod::POST, "/v2/m-1-second-id/refund", "", &json!({ "refund_key": "k-1", "amount": 10_000 })))
 }
 
 fn refunded_idr(provider: &RefundProvider) -> i64 {

@@ -1,5 +1,7 @@
 //! Calls about accounts and documents, and the other reads of [`Query`].
 
+mod console;
+
 use std::time::Duration;
 
 use super::convert::{self, or_unknown, read, wire_consistency, written};
@@ -105,7 +107,7 @@ impl AccountClients {
                 let list = admin::ListRefundsRequest { page_size, ..Default::default() };
                 get!(RefundServiceClient, admin, list_refunds, list, refunds_listed)
             }
-            of_console => super::console::query(self.admin, of_console, deadline).await,
+            of_console => console::query(self.admin, of_console, deadline).await,
         }
     }
 }

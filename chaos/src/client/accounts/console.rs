@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::accounts::{report, stamps_listed};
-use super::{Channel, call};
+use super::{report, stamps_listed};
+use crate::client::{Channel, call};
 use crate::history::wire::console as reports;
 use crate::history::{Outcome, Query, order_text};
 use crate::proto::admin::console_service_client::ConsoleServiceClient;
