@@ -237,7 +237,7 @@ fix: setup ## Format the code and apply clippy's automatic fixes
 # The release profile, but with the RocksDB of the tests, which may be a shared library. Hence a
 # folder of its own: nothing that is shipped comes from there.
 CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --target-dir $(CARGO_TARGET_DIR)/bench
-BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd))
+BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd) $(if $(filter realistic,$(BENCH)),postgres))
 BENCH_PYTHON := $(if $(filter documents,$(or $(BENCH),documents)),$(PYTHON_INSTALLED))
 bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) $(BENCH_PYTHON) ## Benchmark throughput against PostgreSQL, etcd and pyHanko, restarts and overload (BENCH="compare growth" selects parts)
 	PATH="$(ETCD)/bin:$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)

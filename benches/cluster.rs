@@ -41,6 +41,7 @@ struct Arguments {
 #[derive(Clone, Copy, ValueEnum)]
 enum Part {
     Compare,
+    Realistic,
     Unary,
     Batches,
     Failover,
@@ -61,8 +62,8 @@ fn main() -> ExitCode {
     if !std::env::args().any(|argument| argument == "--bench") {
         return ExitCode::SUCCESS;
     }
-    let (parts, Machine { cpu, cores }) = (Arguments::parse().parts, Machine::this());
-    println!("three servers and the client on {cores} cores ({cpu}), fsync on\n");
+    let (parts, Machine { cpu, cores, file_system }) = (Arguments::parse().parts, Machine::this());
+    println!("three servers and the client on {cores} cores ({cpu}) and {file_system}, fsync on\n");
     match parts.into_iter().try_for_each(run) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failed) => {
@@ -94,6 +95,7 @@ async fn measure(part: Part) -> Result<(), BenchError> {
     cluster::version().await?;
     match part {
         Part::Compare => compare::all_systems().await?,
+        Part::Realistic => compare::run("realistic", "stampede postgres", loads::REALISTIC).await?,
         Part::Unary => compare::run("unary", "stampede", loads::UNARY).await?,
         Part::Batches => compare::run("batches", "stampede", loads::BATCHES).await?,
         Part::Failover => compare::run("failover", "stampede", loads::FAILOVER).await?,

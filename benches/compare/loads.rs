@@ -9,6 +9,7 @@ use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 use stampede::limits::BATCH_COMMANDS_MAX;
 
+pub const REALISTIC: &str = "sale-1 sale-64 sale-256 sale-4x1000 rest-256 rest-4x1000 stamp-64 stamp-256 lookup-64";
 pub const UNARY: &str = "unary-1 unary-16 unary-64 unary-256";
 pub const BATCHES: &str = "batch-2x1000 batch-4x1000 stream-4x1000 random-4x1000";
 pub const READS: &str = "read-64";
@@ -22,6 +23,10 @@ pub enum Kind {
     Random,
     Read,
     Failover,
+    Sale,
+    Rest,
+    Stamp,
+    Lookup,
 }
 
 impl Kind {
@@ -29,9 +34,8 @@ impl Kind {
         matches!(self, Self::Batch | Self::Stream | Self::Random)
     }
 
-    /// Batches run for longer, so that a window includes several flushes.
-    pub const fn default_length(self) -> Duration {
-        Duration::from_secs(if self.is_batched() { 5 } else { 3 })
+    pub const fn is_realistic(self) -> bool {
+        matches!(self, Self::Sale | Self::Rest | Self::Stamp | Self::Lookup)
     }
 }
 
@@ -44,6 +48,17 @@ pub struct Load {
 }
 
 impl Load {
+    /// Batches run for longer, so that a window includes several flushes, and realistic ones also
+    /// compactions.
+    pub const fn default_length(self) -> Duration {
+        Duration::from_secs(match (self.kind.is_realistic(), self.size > 1) {
+            (true, true) => 15,
+            (true, false) => 5,
+            (false, _) if self.kind.is_batched() => 5,
+            (false, _) => 3,
+        })
+    }
+
     fn parse(name: &str) -> Option<Self> {
         let number = |text: &str| text.parse().ok().map(NonZeroUsize::get);
         let (kind, shape) = name.split_once('-').unwrap_or((name, "1"));
@@ -59,7 +74,8 @@ impl FromStr for Load {
     fn from_str(name: &str) -> Result<Self, String> {
         Self::parse(name).ok_or_else(|| {
             format!(
-                "expected unary-N, read-N, batch-NxM, stream-NxM, random-NxM or failover, with M up to {BATCH_COMMANDS_MAX}"
+                "expected sale-N, sale-NxM, rest-N, rest-NxM, stamp-N, lookup-N, unary-N, read-N, batch-NxM, stream-NxM, \
+                 random-NxM or failover, with M up to {BATCH_COMMANDS_MAX}"
             )
         })
     }
@@ -70,8 +86,9 @@ impl fmt::Display for Load {
         let kind = format!("{:?}", self.kind).to_lowercase();
         f.pad(&match self.kind {
             Kind::Failover => kind,
-            Kind::Unary | Kind::Read => format!("{kind}-{}", self.callers),
             Kind::Batch | Kind::Stream | Kind::Random => format!("{kind}-{}x{}", self.callers, self.size),
+            Kind::Sale | Kind::Rest if self.size > 1 => format!("{kind}-{}x{}", self.callers, self.size),
+            _ => format!("{kind}-{}", self.callers),
         })
     }
 }

@@ -21,7 +21,7 @@ use self::etcd::Etcd;
 use self::loads::{Kind, Load};
 use self::postgres::Postgres;
 use self::report::Report;
-use self::system::{System, measure};
+use self::system::{System, measure, measure_ledger};
 use crate::load::Plan;
 use crate::support::cluster::{self, Cluster};
 use crate::support::failed::BenchError;
@@ -33,7 +33,8 @@ const WARM_UP: Duration = Duration::from_secs(1);
 const KILLS_PER_ROUND: usize = 3;
 
 pub async fn all_systems() -> Result<(), BenchError> {
-    run("compare", "stampede postgres etcd", &[loads::UNARY, loads::BATCHES, loads::READS, loads::FAILOVER].join(" ")).await
+    let loads = [loads::REALISTIC, loads::UNARY, loads::BATCHES, loads::READS, loads::FAILOVER];
+    run("compare", "stampede postgres etcd", &loads.join(" ")).await
 }
 
 /// Saves the results as `name`. The environment overrides `systems` and `loads`.
@@ -59,7 +60,7 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
         for load in &loads {
             let turns: Vec<_> = systems.iter().filter(|system| system.runs(load.kind)).collect();
             for system in turns.iter().cycle().skip(round).take(turns.len()) {
-                take_turn(&mut report, **system, *load, length.unwrap_or(load.kind.default_length())).await?;
+                take_turn(&mut report, **system, *load, length.unwrap_or(load.default_length())).await?;
                 plot::save(name, &report)?;
             }
         }
@@ -79,8 +80,8 @@ async fn take_turn(report: &mut Report, system: System, load: Load, length: Dura
     }
     let plan = Plan::Time { warm_up: WARM_UP, length };
     let stats = match system {
-        System::Stampede => measure(Cluster::start().await, load, plan).await,
-        System::Postgres => measure(Postgres::start(load.callers).await?, load, plan).await,
+        System::Stampede => measure_ledger(Cluster::start().await, load, plan).await,
+        System::Postgres => measure_ledger(Postgres::start(load).await?, load, plan).await,
         System::Etcd => measure(Etcd::start(&[]).await?, load, plan).await,
     };
     report.add(system, load, length, stats?);

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use super::failover;
 use super::loads::{Kind, Load};
-use super::system::Servers;
+use super::system::{Ledger, Servers};
 use crate::load::grpc::connections_for;
 use crate::load::orders::{self, Ids};
+use crate::load::realistic::{Api, Unpaid};
 use crate::load::{Plan, Window};
 use crate::support::cluster::Cluster;
 use crate::support::failed::BenchError;
@@ -44,6 +45,31 @@ impl Servers for Cluster {
 
     async fn count_issued(&self) -> Result<u64, BenchError> {
         Ok(self.orders_issued(self.leader().await).await)
+    }
+}
+
+impl Ledger for Cluster {
+    type Unpaid = Unpaid;
+
+    async fn place_unpaid(&self, _load: Load) -> Result<Unpaid, BenchError> {
+        self.buyers(1).await?.place_unpaid().await
+    }
+
+    async fn sell(&self, unpaid: &Unpaid, Load { kind, callers, size }: Load, plan: Plan) -> Result<Window, BenchError> {
+        let api = if kind == Kind::Rest { Api::Rest } else { Api::Grpc };
+        self.buyers(connections_for(callers)).await?.sales(unpaid, api, callers, size, plan).await
+    }
+
+    async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError> {
+        self.buyers(1).await?.fill(orders).await
+    }
+
+    async fn stamp(&self, callers: usize, issued: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+        self.buyers(connections_for(callers)).await?.stampings(issued, callers, plan).await
+    }
+
+    async fn count_stampings(&self) -> Result<u64, BenchError> {
+        Ok(self.status(self.leader().await).await.and_then(|status| status.totals).map_or(0, |totals| totals.stampings))
     }
 }
 

@@ -24,7 +24,7 @@ pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
     let rows = panels.len().div_ceil(COLUMNS).max(1);
     let height = PANEL_HEIGHT * u32::try_from(rows).expect("a few panels");
     results::save(name, report, height + FOOTER_HEIGHT, |area| {
-        let ((grid, footer), Machine { cpu, cores }) = (area.split_vertically(height), &report.machine);
+        let ((grid, footer), Machine { cpu, cores, .. }) = (area.split_vertically(height), &report.machine);
         let note = format!("Bars are medians, lines are ranges. Three servers and the client share {cores} cores ({cpu}).");
         footer.draw_text(&note, &LABEL.into(), (16, 6))?;
         grid.split_evenly((rows, COLUMNS)).iter().zip(&panels).try_for_each(|(area, panel)| draw(area, panel))

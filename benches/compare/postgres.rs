@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::loads::{Kind, Load};
 use super::sql;
-use super::system::{Servers, eventually};
+use super::system::{Ledger, Servers, eventually};
 use crate::load::{Plan, Window};
 use crate::support::failed::BenchError;
 use crate::support::{machine, process, settings};
@@ -76,7 +76,7 @@ pub async fn version() -> Result<String, BenchError> {
 }
 
 impl Postgres {
-    pub async fn start(callers: usize) -> Result<Self, BenchError> {
+    pub async fn start(Load { kind, callers, .. }: Load) -> Result<Self, BenchError> {
         let folder = TempDir::new()?;
         let is_root = folder.path().metadata()?.uid() == 0;
         if is_root {
@@ -96,7 +96,7 @@ impl Postgres {
             postgres.until(server, "SELECT true").await.map_err(with_log)?;
         }
         postgres.settle().await.map_err(with_log)?;
-        postgres.query(0, sql::SCHEMA).await?;
+        postgres.query(0, if kind.is_realistic() { sql::realistic::SCHEMA } else { sql::SCHEMA }).await?;
         Ok(postgres)
     }
 
@@ -129,6 +129,10 @@ impl Postgres {
         Ok(process::run(psql).await?.stdout.trim().to_owned())
     }
 
+    async fn count(&self, statement: &str) -> Result<u64, BenchError> {
+        self.query(0, statement).await?.parse().map_err(|error| BenchError::failed("counting PostgreSQL's rows", error))
+    }
+
     async fn until(&self, server: usize, condition: &str) -> Result<(), BenchError> {
         eventually(async || match self.query(server, condition).await?.as_str() {
             "t" => Ok(()),
@@ -141,9 +145,7 @@ impl Postgres {
         let (script_path, logs) = (self.folder.path().join("script.sql"), TempDir::new()?);
         fs::write(&script_path, script)?;
         let limit = match plan {
-            Plan::Time { warm_up, length } => {
-                format!("--time={}", (warm_up + length).as_secs() + callers as u64 / CONNECTS_PER_SECOND)
-            }
+            Plan::Time { .. } => format!("--time={}", plan.length().as_secs() + callers as u64 / CONNECTS_PER_SECOND),
             Plan::Orders(orders) => format!("--transactions={}", orders.div_ceil((callers * size) as u64)),
         };
         let mut pgbench = program("pgbench");
@@ -203,10 +205,35 @@ impl Servers for Postgres {
     }
 
     async fn count_issued(&self) -> Result<u64, BenchError> {
-        self.query(0, sql::COUNT_ISSUED)
-            .await?
-            .parse()
-            .map_err(|error| BenchError::failed("counting PostgreSQL's orders", error))
+        self.count(sql::COUNT_ISSUED).await
+    }
+}
+
+impl Ledger for Postgres {
+    type Unpaid = ();
+
+    async fn place_unpaid(&self, load: Load) -> Result<(), BenchError> {
+        self.query(0, &sql::realistic::place_first(sql::realistic::unpaid_orders(load))).await.map(drop)
+    }
+
+    async fn sell(&self, (): &(), load: Load, plan: Plan) -> Result<Window, BenchError> {
+        self.pgbench(&sql::realistic::sales_script(load), load.callers, load.size, plan).await
+    }
+
+    async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError> {
+        // The vacuum removes the rows and index entries that paying left dead.
+        for statement in [&sql::realistic::place_first(orders), &sql::realistic::pay_first(orders), "VACUUM"] {
+            self.query(0, statement).await?;
+        }
+        Ok(0..orders)
+    }
+
+    async fn stamp(&self, callers: usize, _issued: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+        self.pgbench(&sql::realistic::stamp_script(callers), callers, 1, plan).await
+    }
+
+    async fn count_stampings(&self) -> Result<u64, BenchError> {
+        self.count(sql::realistic::COUNT_STAMPINGS).await
     }
 }
 

@@ -19,25 +19,26 @@ pub struct Group {
     target: Option<f64>,
 }
 
-pub const GROUPS: [Group; 5] = [
-    Group {
-        name: "one client",
-        unit: "orders/s",
-        contains: |load| load.kind == Kind::Unary && load.callers == 1,
-        target: Some(1.0),
-    },
-    Group {
-        name: "best unary",
-        unit: "orders/s",
-        contains: |load| load.kind == Kind::Unary && load.callers > 1,
-        target: Some(2.5),
-    },
-    Group { name: "best batch", unit: "orders/s", contains: |load| load.kind == Kind::Batch, target: Some(2.0) },
-    Group { name: "batches with random ids", unit: "orders/s", contains: |load| load.kind == Kind::Random, target: None },
-    Group { name: "reads", unit: "reads/s", contains: |load| load.kind == Kind::Read, target: None },
+const fn group(name: &'static str, unit: &'static str, contains: fn(Load) -> bool, target: Option<f64>) -> Group {
+    Group { name, unit, contains, target }
+}
+
+pub const GROUPS: [Group; 10] = [
+    group("realistic, one client", "orders/s", |it| it.kind == Kind::Sale && it.callers == 1 && it.size == 1, Some(1.0)),
+    group("realistic, best unary", "orders/s", |it| it.kind == Kind::Sale && it.callers > 1 && it.size == 1, Some(3.0)),
+    group("realistic, best batch", "orders/s", |it| it.kind == Kind::Sale && it.size > 1, Some(1.5)),
+    group("stampings", "stampings/s", |it| it.kind == Kind::Stamp, Some(2.0)),
+    group("reads of old orders", "reads/s", |it| it.kind == Kind::Lookup, Some(1.2)),
+    group("one client", "orders/s", |it| it.kind == Kind::Unary && it.callers == 1, None),
+    group("best unary", "orders/s", |it| it.kind == Kind::Unary && it.callers > 1, None),
+    group("best batch", "orders/s", |it| it.kind == Kind::Batch, None),
+    group("batches with random ids", "orders/s", |it| it.kind == Kind::Random, None),
+    group("reads", "reads/s", |it| it.kind == Kind::Read, None),
 ];
-/// Lowest acceptable ratios to stampede's own batches of the same shape.
-const BATCH_TARGETS: [(Kind, f64); 2] = [(Kind::Stream, 1.0), (Kind::Random, 2.0 / 3.0)];
+/// Kinds that are compared with another of stampede's own in the same shape, and the lowest
+/// acceptable ratio.
+const OWN_TARGETS: [(Kind, Kind, f64); 3] =
+    [(Kind::Rest, Kind::Sale, 0.6), (Kind::Stream, Kind::Batch, 1.0), (Kind::Random, Kind::Batch, 2.0 / 3.0)];
 
 #[derive(Serialize)]
 pub struct Report {
@@ -128,10 +129,10 @@ impl Report {
             }));
         }
         let ours = || self.results.iter().filter(|row| row.system == System::Stampede);
-        for (kind, target) in BATCH_TARGETS {
+        for (kind, against, target) in OWN_TARGETS {
             ratios.extend(ours().filter(|row| row.load.kind == kind).filter_map(|row| {
-                let batch = ours().find(|batch| batch.load == Load { kind: Kind::Batch, ..row.load })?;
-                Some(Ratio::new(&row.load.to_string(), &batch.load.to_string(), row, batch, Some(target)))
+                let other = ours().find(|other| other.load == Load { kind: against, ..row.load })?;
+                Some(Ratio::new(&row.load.to_string(), &other.load.to_string(), row, other, Some(target)))
             }));
         }
         ratios
@@ -141,7 +142,7 @@ impl Report {
         if !self.results.is_empty() {
             print_header("medians");
             self.results.iter().for_each(|row| print_row(row.system, row.load, &row.median));
-            println!("CPU time and bytes written are per order or read, for three servers together\n");
+            println!("CPU time and bytes written are per order, stamping or read, for three servers together\n");
         }
         for Ratio { name, against, per_second, against_per_second, ratio, target, met } in &self.ratios {
             let verdict = if *met == Some(true) { "met" } else { "missed" };

@@ -97,17 +97,17 @@ impl Buyers {
         Ok(self.with_retries(load.await?))
     }
 
-    fn connections(&self, caller: usize) -> (&Connection, &Connection) {
+    pub(super) fn connections(&self, caller: usize) -> (&Connection, &Connection) {
         (&self.portal[caller % self.portal.len()], &self.clerk[caller % self.clerk.len()])
     }
 
-    fn with_retries(&self, mut window: Window) -> Window {
+    pub(super) fn with_retries(&self, mut window: Window) -> Window {
         window.retries = self.retries.take();
         window
     }
 
     /// Repeats a call that was shed or has an unknown outcome, with the same ids.
-    async fn retry(&self, what: &'static str, call: impl AsyncFn() -> Result<(), Status>) -> Result<(), BenchError> {
+    pub(super) async fn retry(&self, what: &'static str, call: impl AsyncFn() -> Result<(), Status>) -> Result<(), BenchError> {
         let mut first_failure = None;
         while let Err(status) = call().await {
             let is_transient = matches!(status.code(), Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded);

@@ -5,7 +5,7 @@ use bytes::{Buf, BufMut, Bytes};
 use h2::client::{ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
 use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
-use hyper::{HeaderMap, Request, Uri};
+use hyper::{HeaderMap, Request, StatusCode, Uri};
 use prost::Message;
 use stampede::transport::security::Dialer;
 use tokio::net::TcpStream;
@@ -60,6 +60,21 @@ impl Connection {
         let message = messages.next().await?;
         while messages.next().await?.is_some() {}
         Ok((message, messages.body.trailers().await?.unwrap_or(head.headers)))
+    }
+
+    /// Returns the status and the body of the response.
+    pub async fn post_json(&self, url: &'static str, json: Bytes) -> Result<(StatusCode, Vec<u8>), h2::Error> {
+        let request =
+            Request::post(Uri::from_static(url)).header(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+        let (response, mut body) =
+            self.0.clone().ready().await?.send_request(request.body(()).expect("valid headers"), false)?;
+        body.send_data(json, true)?;
+        let ((head, mut body), mut bytes) = (response.await?.into_parts(), Vec::new());
+        while let Some(chunk) = body.data().await.transpose()? {
+            body.flow_control().release_capacity(chunk.len())?;
+            bytes.extend_from_slice(&chunk);
+        }
+        Ok((head.status, bytes))
     }
 
     pub async fn call<R: Message + Default>(&self, method: &'static str, request: &impl Message) -> Result<R, Status> {

@@ -4,6 +4,8 @@
 pub mod buyers;
 pub mod grpc;
 pub mod orders;
+pub mod realistic;
+mod rest;
 mod stream;
 mod window;
 

@@ -23,6 +23,14 @@ impl Plan {
         Self::Time { warm_up: Duration::ZERO, length }
     }
 
+    /// Including the warm-up. Zero if it depends on the rate.
+    pub fn length(self) -> Duration {
+        match self {
+            Self::Time { warm_up, length } => warm_up + length,
+            Self::Orders(_) => Duration::ZERO,
+        }
+    }
+
     pub const fn warm_up(self) -> Duration {
         match self {
             Self::Time { warm_up, .. } => warm_up,

@@ -9,6 +9,8 @@ use serde::Serialize;
 pub struct Machine {
     pub cpu: String,
     pub cores: usize,
+    /// Of the folder for the servers' data.
+    pub file_system: String,
 }
 
 impl Machine {
@@ -16,8 +18,27 @@ impl Machine {
         Self {
             cpu: field("/proc/cpuinfo", "model name").unwrap_or_else(|| "unknown".into()),
             cores: std::thread::available_parallelism().map_or(0, usize::from),
+            file_system: file_system().unwrap_or_else(|| "unknown".into()),
         }
     }
+}
+
+/// A journal doubles the device flushes of a synced append, so ext4 is named with or without one.
+fn file_system() -> Option<String> {
+    let (folder, mounts) = (std::env::temp_dir().canonicalize().ok()?, fs::read_to_string("/proc/self/mounts").ok()?);
+    let holding = mounts.lines().filter_map(|line| match line.split(' ').collect::<Vec<_>>()[..] {
+        [device, path, kind, ..] if folder.starts_with(path) => Some((device, path, kind)),
+        _ => None,
+    });
+    let (device, _, kind) = holding.max_by_key(|(_, path, _)| path.len())?;
+    let journal_task = fs::canonicalize(device)
+        .ok()
+        .and_then(|device| fs::read_to_string(format!("/sys/fs/ext4/{}/journal_task", device.file_name()?.display())).ok());
+    Some(match journal_task.as_deref().map(str::trim) {
+        Some("<none>") => format!("{kind} without a journal"),
+        Some(_) => format!("{kind} with a journal"),
+        None => kind.to_owned(),
+    })
 }
 
 fn field(file: &str, name: &str) -> Option<String> {

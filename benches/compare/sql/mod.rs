@@ -1,5 +1,7 @@
-//! PostgreSQL's schema and pgbench scripts. Placing and paying are one statement and one commit
+//! PostgreSQL's schema and pgbench scripts for the simple loads. Placing and paying are one statement and one commit
 //! each, and a repeat of either changes nothing.
+
+pub mod realistic;
 
 use super::loads::{Kind, Load};
 
