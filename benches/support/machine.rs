@@ -9,7 +9,7 @@ use serde::Serialize;
 pub struct Machine {
     pub cpu: String,
     pub cores: usize,
-    /// Of the folder for the servers' data.
+    /// The file system that holds the servers' data.
     pub file_system: String,
 }
 
