@@ -230,6 +230,8 @@ pub const PAGE_SIZE_DEFAULT: u32 = 100;
 /// Records examined for one page, most of which a filter may skip. This takes a read thread some
 /// tens of milliseconds, or more if the filter looks up each record's order or refund.
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
+/// Order ids of one account that are read and sorted for one page, which takes about as long.
+pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
 pub const OPEN_LISTS_MAX: usize = 16;

@@ -11,7 +11,8 @@
 //! log     00 name                       vote, committed, purged
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
-//!         00 "indexes"                  log index(8) up to which tables 11 to 15 are complete
+//!         00 "groups"                   log index(8) up to which 12, 13, 1a and 1b are complete
+//!         00 "indexes"                  release 0.2.0 only: the same for tables 11 to 15
 //!         01                            TotalsRecord
 //!         02 code(3)                    SeriesRecord
 //!         03 order id(16)               OrderRecord
@@ -28,19 +29,21 @@
 //!         0e gateway 2f alias           payment id: index of payment aliases
 //!         0f drill id(8) key            a record or index entry of a drill's ledger
 //!         10 drill id(8)                empty: index of drills that have unpaid orders
-//!         11 account 2f order id(16)    empty: index of orders, by account
-//!         12 order id(16) place(12)     PaymentRecord key: index of payments that issued nothing
+//!         11, 14, 15                    indexes of release 0.2.0, which a start removes
+//!         12 order id(16) [place(12)]   PaymentRecord key: index of payments that issued nothing
 //!         13 account 2f !place(12)      order id(16): index of orders, by account, newest first
-//!         14 account 2f place(12)       index of issued orders, by account (`indexes::issued`)
-//!         15 account 2f document(32) place(12)    order id(16): index of stampings, by account
 //!         16 gateway 2f payment id      ApprovalRecord
 //!         17 code(3) number(8)          SealsRecord
 //!         18 "a" account, "d" or "p" portal       QuotaRecord
 //!         19 portal                     EndpointRecord
+//!         1a account 2f [place(12)]     index of unused stamps, by account (`indexes::unused`)
+//!         1b account 2f document(32) [place(12)]    place(12) order id(16): index of stampings
 //! ```
 //!
+//! A key without its `[place]` is the head of a group (`indexes::groups`).
+//!
 //! A stamping with a reference has a derived key in place of its document in tables 06 and 0b. In
-//! table 15 it has further entries: under keys derived from its reference, and from its order and
+//! table 1b it has further entries: under keys derived from its reference, and from its order and
 //! document, and under its own key if a receipt put it back. The values of all its entries there
 //! end with its own key. `domain::stamping::reference` derives these keys.
 
@@ -60,7 +63,7 @@ pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
 
 /// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
-/// `Approvals` to the last, and `Audit` through its head. The other tables, except `Meta`, are
+/// `Approvals` to `Endpoints`, and `Audit` through its head. The other tables, except `Meta`, are
 /// indexes derived from those. `Drills` has the same tables for each drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
@@ -91,6 +94,8 @@ pub enum Table {
     Seals = 23,
     Quotas = 24,
     Endpoints = 25,
+    UnusedOrders = 26,
+    AccountDocuments = 27,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -98,12 +103,12 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 /// Returns whether single keys are read from the table with this tag. The others are read only by
 /// range, and need neither a hash table nor a Bloom filter.
 pub(super) fn has_look_ups(tag: u8) -> bool {
-    (tag < Table::Accounts as u8 || tag >= Table::Approvals as u8)
+    (tag < Table::Accounts as u8 || tag == Table::UnappliedPayments as u8 || tag >= Table::Approvals as u8)
         && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit].iter().all(|table| *table as u8 != tag)
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::Endpoints;
+    pub(super) const LAST: Self = Self::AccountDocuments;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -132,7 +137,8 @@ pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
 pub const TOTALS: [u8; 1] = Table::Totals.start();
-pub(super) const INDEXED_THROUGH: &[u8] = b"\x00indexes";
+pub(super) const INDEXED_THROUGH: &[u8] = b"\x00groups";
+pub(super) const RELEASED_INDEXED_THROUGH: &[u8] = b"\x00indexes";
 
 #[inline]
 fn tagged<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Vec<u8> {
@@ -145,10 +151,6 @@ fn tagged<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Vec<u8> {
 /// The lowest key above `key`.
 pub(super) fn successor(key: &[u8]) -> Vec<u8> {
     [key, &[0]].concat()
-}
-
-pub(super) fn account_order(account: &AccountId, id: OrderId) -> Vec<u8> {
-    tagged(Table::Accounts, &[account.as_str().as_bytes(), b"/", id.as_bytes()])
 }
 
 /// Returns the half-open range of one account's keys in an index by account.
@@ -185,29 +187,36 @@ pub(super) fn decode_order_value(value: &[u8]) -> Result<OrderId, StorageError> 
     value.try_into().map(OrderId::from_bytes).map_err(|_| corrupt("index", "a value is no order id"))
 }
 
-pub(super) fn unapplied_payment(order: OrderId, recorded: Place) -> Vec<u8> {
-    tagged(Table::UnappliedPayments, &[order.as_bytes(), &place(recorded)])
+/// The end of a key in a group. Without a place it is that of the head.
+fn in_group(at: &Option<[u8; PLACE_BYTES]>) -> &[u8] {
+    at.as_slice().as_flattened()
+}
+
+pub(super) fn unapplied_payment(order: OrderId, recorded: Option<Place>) -> Vec<u8> {
+    tagged(Table::UnappliedPayments, &[order.as_bytes(), in_group(&recorded.map(place))])
 }
 
 pub(super) fn placed_order(account: &AccountId, placed: Place) -> Vec<u8> {
     tagged(Table::PlacedOrders, &[account.as_str().as_bytes(), b"/", &place(inverted(placed))])
 }
 
-pub(super) fn issued_order(account: &AccountId, issued: Place) -> Vec<u8> {
-    tagged(Table::IssuedOrders, &[account.as_str().as_bytes(), b"/", &place(issued)])
+pub(super) fn unused_order(account: &AccountId, issued: Option<Place>) -> Vec<u8> {
+    tagged(Table::UnusedOrders, &[account.as_str().as_bytes(), b"/", in_group(&issued.map(place))])
 }
 
-pub(super) fn account_stamping(account: &AccountId, document: DocumentDigest, stamped: Place) -> Vec<u8> {
-    tagged(Table::AccountStampings, &[account.as_str().as_bytes(), b"/", document.as_bytes(), &place(stamped)])
+pub(super) fn account_stamping(account: &AccountId, document: DocumentDigest, stamped: Option<Place>) -> Vec<u8> {
+    tagged(Table::AccountDocuments, &[account.as_str().as_bytes(), b"/", document.as_bytes(), in_group(&stamped.map(place))])
 }
 
 pub(super) fn account_stamping_value(stamping: &Stamping) -> Vec<u8> {
     let key = stamping.reference.map(|_| stamping.key());
-    [stamping.order.as_bytes().as_slice(), key.as_ref().map_or(&[], |key| key.as_bytes())].concat()
+    [&place(stamping.place)[..], stamping.order.as_bytes().as_slice(), key.as_ref().map_or(&[][..], |key| key.as_bytes())]
+        .concat()
 }
 
 /// Returns the order of a stamping, and its key unless that is the document of the index entry.
 pub(super) fn decode_account_stamping_value(value: &[u8]) -> Result<(OrderId, Option<DocumentDigest>), StorageError> {
+    let value = value.get(PLACE_BYTES..).unwrap_or_default();
     match value.split_last_chunk() {
         Some((order, key)) => Ok((decode_order_value(order)?, Some(DocumentDigest::from_bytes(*key)))),
         None => Ok((decode_order_value(value)?, None)),

@@ -101,6 +101,15 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
         }
     }
 
+    /// Visits the orders that differ from the base, each with its drill.
+    pub(crate) fn for_each_changed_order<E>(
+        &self,
+        mut visit: impl FnMut(Option<DrillId>, &Order) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut ledgers = [(None, &self.real)].into_iter().chain(self.drills.iter().map(|(id, tables)| (Some(*id), tables)));
+        ledgers.try_for_each(|(drill, tables)| tables.orders.borrow().differing().try_for_each(|order| visit(drill, order)))
+    }
+
     /// Allocates for the records of so many commands at once.
     pub(crate) fn reserve(&mut self, commands: usize) {
         self.real.orders.get_mut().reserve(commands);

@@ -39,7 +39,8 @@ impl RocksView {
         self.page(all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
     }
 
-    /// Like [`Self::orders_page`], for one account. It reads no other account's orders.
+    /// Like [`Self::orders_page`], for one account. It reads no other account's orders, unless
+    /// this one has more than [`limits::LIST_IDS_SORTED_MAX`].
     ///
     /// # Errors
     /// A record could not be read.
@@ -50,10 +51,26 @@ impl RocksView {
         size: usize,
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
-        self.page(keys::of_account(Table::Accounts, account), from, size, |key, _| {
-            let id = key.last_chunk().ok_or_else(|| corrupt("account index", "a key is cut short"))?;
-            Ok(Some(self.indexed_order(account, OrderId::from_bytes(*id))?).filter(&is_wanted))
-        })
+        let (start, end) = keys::of_account(Table::PlacedOrders, account);
+        let (mut cursor, mut ids) = (self.records().scan(start, end), Vec::new());
+        cursor.seek_to_first();
+        while let Some(id) = cursor.value() {
+            if ids.len() == limits::LIST_IDS_SORTED_MAX {
+                return self.orders_page(from, size, |order| order.account == *account && is_wanted(order));
+            }
+            ids.push(keys::decode_order_value(id)?);
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("list the ledger"))?;
+        ids.sort_unstable();
+        let mut records = Vec::new();
+        for (examined, id) in ids[ids.partition_point(|id| *keys::order(*id) < *from)..].iter().enumerate() {
+            if records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+                return Ok(Page { records, next: Some(keys::order(*id)) });
+            }
+            records.extend(Some(self.indexed_order(account, *id)?).filter(&is_wanted));
+        }
+        Ok(Page { records, next: None })
     }
 
     /// Pages through the payments of one gateway or of all, ordered by gateway and id. `pick`
@@ -148,7 +165,7 @@ impl RocksView {
 
     /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
     pub(crate) fn accounts_starting_with(&self, prefix: &AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
-        let mut from = [&Table::Accounts.start(), prefix.as_str().as_bytes()].concat();
+        let mut from = [&Table::PlacedOrders.start(), prefix.as_str().as_bytes()].concat();
         let (end, mut found) = ([&from[..], &[u8::MAX]].concat(), Vec::new());
         let account_of = |key: &[u8], _: &[u8]| {
             let id = key[1..].split(|byte| *byte == b'/').next().unwrap_or_default();
@@ -158,7 +175,7 @@ impl RocksView {
         while found.len() < limit
             && let Some(account) = self.records().range(from, end.clone()).read_first(account_of)?.transpose()?
         {
-            (_, from) = keys::of_account(Table::Accounts, &account);
+            (_, from) = keys::of_account(Table::PlacedOrders, &account);
             found.push(account);
         }
         Ok(found)

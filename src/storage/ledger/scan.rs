@@ -184,7 +184,8 @@ fn for_each_digested(
     from: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<(), StorageError> {
-    for (from, through) in [(from, Table::Policies), (Table::Corrections, Table::Corrections), (Table::Approvals, Table::LAST)]
+    for (from, through) in
+        [(from, Table::Policies), (Table::Corrections, Table::Corrections), (Table::Approvals, Table::Endpoints)]
     {
         if for_each_record(source, from, through, &mut visit)?.is_break() {
             break;

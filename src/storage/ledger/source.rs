@@ -146,14 +146,6 @@ impl Cursor<'_> {
         self.choose();
     }
 
-    /// Moves to the first item at or after `key`, which must not precede the range.
-    pub(super) fn seek(&mut self, key: &[u8]) {
-        let key = [&self.start[..self.prefix_bytes], key].concat();
-        self.raw.seek(&key);
-        self.heads = self.buffers.iter().map(|buffer| buffer.first_in(&key[..]..&self.end[..])).collect();
-        self.choose();
-    }
-
     pub(super) fn read_first<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
         self.seek_to_first();
         self.status().map_err(rocks("read the ledger"))?;

@@ -17,7 +17,7 @@ use rocksdb::checkpoint::Checkpoint;
 use tokio::sync::oneshot;
 
 use super::entry_writer::write_entry;
-use super::indexes::rebuild;
+use super::indexes::{read_for_sale, rebuild};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::source::Records;
@@ -243,9 +243,11 @@ impl Worker {
         let base = WriterView { records: Records::real(&self.store), passed: None };
         let mut overlay = Overlay::new(&base);
         let decided = decide_entry(&mut overlay, &mut meta, entry);
+        let indexes =
+            overlay.for_each_changed_order(|drill, order| read_for_sale(&Records { source: &self.store, drill }, order));
         self.store.is_memory_only.set(false);
         // The ledger thread meets any real error again, and reports it.
-        let decided = decided.ok()?;
+        let decided = indexes.and(decided).ok()?;
         // A panic must not leave half an entry for a later flush.
         self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
         self.meta = meta;

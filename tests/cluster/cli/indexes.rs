@@ -45,7 +45,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     until("all hold the stamp", || cluster.same_digest());
 
     stop(&mut cluster, node);
-    delete_first_keys(&cluster, node, [Table::Holders, Table::AccountStampings]);
+    delete_first_keys(&cluster, node, [Table::Holders, Table::AccountDocuments]);
     start(&mut cluster, node);
     until("the log is purged behind a snapshot of the faulty indexes", || {
         run(&cluster, "order place --series CPN");
@@ -56,7 +56,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     let (shown, messages) = (serde_json::from_slice::<Value>(&failed.stdout).unwrap(), String::from_utf8_lossy(&failed.stderr));
     let faults = json!([
         "the index of stamp holders (table 09) lacks entries: it has 0 of 1",
-        "the index of stampings by account (table 15) lacks entries: it has 0 of 1",
+        "the index of stampings by account (table 1b) lacks entries: it has 0 of 1",
     ]);
     assert_eq!((failed.status.code(), &shown["violations"], &shown["indexes_checked"]), (Some(12), &faults, &json!(true)));
     assert!(messages.contains("stamp holders") && messages.contains("stampede repair indexes"), "{messages}");

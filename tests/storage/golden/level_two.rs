@@ -140,7 +140,7 @@ async fn keys_of_references_and_seals_are_frozen() {
         assert!(value_of(format!("06{order}{of_stamping}")).is_some());
         assert_eq!(value_of(format!("0b{series}0000000000000000")).unwrap(), of_stamping);
         for key in [of_reference, of_order, &document] {
-            assert_eq!(value_of(format!("15{account}{key}{place}")).unwrap(), format!("{order}{of_stamping}"));
+            assert_eq!(value_of(format!("1b{account}{key}")).unwrap(), format!("{place}{order}{of_stamping}"));
         }
         assert!(value_of(format!("17{series}0000000000000001")).is_some());
     });

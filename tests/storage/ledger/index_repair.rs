@@ -22,7 +22,7 @@ use crate::support::{
     series_code, stamp_document,
 };
 
-const INDEXES: [u8; 11] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x11, 0x12, 0x13, 0x14, 0x15];
+const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
 const REFUSED: Option<i32> = Some(5);
 
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -35,7 +35,7 @@ const CHANGE: Damage = |db, key, value| {
     db.put(key, changed).unwrap();
 };
 
-/// Gives every index an entry. Orders 0, 7 and 14 are a run of spent orders.
+/// Gives every index an entry.
 fn trade() -> Vec<Command> {
     let open = |number| SeriesTerms::new(series_code(number), StampNumber::new(0).unwrap(), 99, 10_000, 3_000, [7; 8]).unwrap();
     let mut commands = vec![Command::OpenSeries(open(0)), Command::OpenSeries(open(1)), place_order(2)];
@@ -140,9 +140,6 @@ async fn receive(snapshot: &RocksSnapshot, target: &RocksLedger) -> RocksSnapsho
 async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     let node = Stopped::new().await;
     assert_eq!(node.repair(&[])["outcome"], "intact");
-    // A rebuild may link the inside of a run differently, so compare with a rebuilt index.
-    [false, true].into_iter().for_each(|is_of_drill| node.damage(0x14, is_of_drill, LOSE));
-    node.rebuild();
     let intact = node.rows();
     for (tag, is_of_drill) in INDEXES.into_iter().flat_map(|tag| [(tag, false), (tag, true)]).filter(|it| *it != (0x10, true)) {
         for (damage, finding) in [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")] {
@@ -158,21 +155,33 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
 }
 
 #[tokio::test]
-async fn wrong_link_in_a_run_of_spent_orders_is_found() {
+async fn wrong_link_or_missing_head_of_a_group_is_found() {
     let node = Stopped::new().await;
-    let issued: Vec<_> = node.rows().into_keys().filter(|key| key[0] == Table::IssuedOrders as u8).collect();
-    // The run is 0 to 2. The first of these links would hide the unused stamp of the fourth order.
-    for (from, to) in [(0, 3), (0, 1), (1, 3), (2, 1)] {
-        node.database().put(&issued[from], issued[to].last_chunk::<12>().unwrap()).unwrap();
+    let buy = |order| [place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)];
+    node.open().apply(vec![entry(5, 1, [21, 28, 35, 42].into_iter().flat_map(buy).collect())]).await.unwrap();
+    let intact = node.rows();
+    let assert_found = |table: &str| {
         let faults = index_faults(&node.open().scan()).unwrap();
-        assert_eq!(faults, ["the index of issued orders by account (table 14) has wrong entries"]);
+        assert!(matches!(&faults[..], [fault] if fault.contains(table)), "{faults:?}");
         node.rebuild();
+        assert!(node.rows() == intact);
+    };
+    let queue: Vec<_> = intact.iter().filter(|(key, _)| key[0] == Table::UnusedOrders as u8).collect();
+    assert!(queue.len() > 4);
+    // The last bytes of the two links.
+    for ((key, value), link) in queue.into_iter().flat_map(|row| [(row, 23), (row, 35)]) {
+        let mut value = value.clone();
+        value[link] ^= 2;
+        node.database().put(key, value).unwrap();
+        assert_found("(table 1a) has wrong entries");
     }
+    node.database().delete(intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap()).unwrap();
+    assert_found("(table 12) has wrong entries");
 }
 
 #[tokio::test]
 async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() {
-    for (tag, is_of_drill) in [(0x09, false), (0x15, true)] {
+    for (tag, is_of_drill) in [(0x09, false), (0x1b, true)] {
         let node = Stopped::new().await;
         node.open().build_snapshot().await.unwrap();
         node.damage(tag, is_of_drill, LOSE);

@@ -1,6 +1,7 @@
 //! The indexes by account and by order, against the records of an in-memory twin.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use stampede::domain::invariants::account_indexes_match_records;
@@ -222,44 +223,54 @@ async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
     }
 }
 
-/// Entries that cannot be decoded show that nothing steps over a reseller's spent orders.
 #[tokio::test]
-async fn spent_orders_are_skipped_without_being_read() {
+async fn spent_orders_leave_the_queue_in_any_order() {
     const SPENT: u64 = 200;
-    for is_rebuilt in [false, true] {
-        let dir = tempfile::tempdir().unwrap();
-        let mut both = Ledgers::start(dir.path(), 0);
-        let (ledger, order) = (open_small(dir.path()), |nth: u64| nth * 3);
-        both.raise_level(&ledger).await;
-        let buy = |nth| [place(order(nth), 1), record_payment(nth, order(nth), 10_000)];
-        both.run(&ledger, (0..SPENT + 2).flat_map(buy).collect()).await;
-        // The first and the last stay unused. The others are spent out of order.
-        for nth in 0..SPENT {
-            both.run(&ledger, vec![stamp_document(order(1 + nth * 77 % SPENT), 0)]).await;
-        }
-        drop(ledger);
-        if is_rebuilt {
-            both.twin.apply_as_released(&open_database(dir.path()), &entry(both.next_index(), 1, Vec::new()));
-            drop(open_small(dir.path()));
-        }
-
-        let db = open_database(dir.path());
-        let keys = db.iterator(rocksdb::IteratorMode::Start).map(|item| item.unwrap().0);
-        let keys: Vec<_> = keys.filter(|key| key[0] == Table::IssuedOrders as u8).collect();
-        assert_eq!(keys.len() as u64, SPENT + 2);
-        keys[2..SPENT as usize].iter().for_each(|key| db.put(key, b"?").unwrap());
-        db.flush().unwrap();
-        drop(db);
-
-        let ledger = open_small(dir.path());
-        assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused.values().sum::<u64>(), 2);
-        for (number, nth) in [(1, 0), (2, SPENT + 1)] {
-            let stamp = Command::StampFromAccount { account: account(0), document: document(number) };
-            let outcomes = both.run(&ledger, vec![stamp]).await;
-            assert!(matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth))));
-        }
-        assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
+    let dir = tempfile::tempdir().unwrap();
+    let mut both = Ledgers::start(dir.path(), 0);
+    let (ledger, order) = (open_small(dir.path()), |nth: u64| nth * 3);
+    both.raise_level(&ledger).await;
+    // One entry, whose orders are paid in another order than they were placed.
+    let (all, pay) = (0..SPENT + 2, |nth| record_payment(nth, order(nth), 10_000));
+    both.run(&ledger, all.clone().rev().map(|nth| place(order(nth), 1)).chain(all.map(pay)).collect()).await;
+    // The first and the last stay unused.
+    for nth in 0..SPENT {
+        both.run(&ledger, vec![stamp_document(order(1 + nth * 77 % SPENT), 0)]).await;
     }
+    assert_sound(&ledger);
+    drop(ledger);
+    assert_eq!(rows(dir.path(), Table::UnusedOrders as u8..=Table::UnusedOrders as u8).len(), 2);
+
+    let ledger = open_small(dir.path());
+    assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused.values().sum::<u64>(), 2);
+    for (number, nth) in [(1, 0), (2, SPENT + 1)] {
+        let stamp = Command::StampFromAccount { account: account(0), document: document(number) };
+        let outcomes = both.run(&ledger, vec![stamp]).await;
+        assert!(matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth))));
+    }
+    assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
+}
+
+/// Returns the stored rows of these tables, as `key=value`.
+fn rows(dir: &Path, tables: RangeInclusive<u8>) -> Vec<String> {
+    let db = open_database(dir);
+    let items = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).filter(|(key, _)| tables.contains(&key[0]));
+    items.map(|(key, value)| format!("{}={}", hex::encode(key), hex::encode(value))).collect()
+}
+
+/// Release 0.2.0 trusts its indexes if its marker has the applied index, and otherwise builds them.
+#[tokio::test]
+async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut both = Ledgers::start(dir.path(), 0);
+    both.trade(&open_small(dir.path()), 30).await;
+    let before = rows(dir.path(), 0..=u8::MAX);
+    let db = open_database(dir.path());
+    db.put(b"\x00indexes", (both.next_index() - 1).to_be_bytes()).unwrap();
+    [0x11, 0x14, 0x15].into_iter().for_each(|tag| db.put([&[tag], &b"shop/entry"[..]].concat(), b"").unwrap());
+    drop(db);
+    both.check(&open_small(dir.path()));
+    assert_eq!(rows(dir.path(), 0..=u8::MAX), before);
 }
 
 /// A ledger that is marked as indexed is not indexed again, so a new layout needs a new marker.
@@ -267,25 +278,23 @@ async fn spent_orders_are_skipped_without_being_read() {
 async fn layout_is_frozen() {
     let dir = tempfile::tempdir().unwrap();
     let mut both = Ledgers::start(dir.path(), 0);
-    let paid = [place(3, 1), place(6, 2), record_payment(1, 3, 10_000), record_payment(2, 6, 20_000)];
-    let commands = paid.into_iter().chain([record_payment(3, 6, 1), stamp_document(3, 0xdd)]).collect();
-    both.run(&open_small(dir.path()), commands).await;
+    let paid = [(3, 1), (6, 2), (9, 3)].map(|(id, stamps)| [place(id, stamps), record_payment(id, id, stamps * 10_000)]);
+    let rest = [record_payment(1, 6, 1), stamp_document(3, 0xdd), stamp_document(6, 0xdd)];
+    both.run(&open_small(dir.path()), paid.into_iter().flatten().chain(rest).collect()).await;
 
-    let db = open_database(dir.path());
-    assert_eq!(db.get(b"\x00indexes").unwrap(), Some(3_u64.to_be_bytes().into()));
-    let items =
-        db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).filter(|(key, _)| key[0] >= Table::Accounts as u8);
-    let found: Vec<_> = items.map(|(key, value)| format!("{}={}", hex::encode(key), hex::encode(value))).collect();
-    let (shop, [three, six]) = (hex::encode("shop/"), [3, 6].map(|id| format!("{id:032x}")));
+    assert_eq!(open_database(dir.path()).get(b"\x00groups").unwrap(), Some(3_u64.to_be_bytes().into()));
+    let (shop, [three, six, nine]) = (hex::encode("shop/"), [3, 6, 9].map(|id| format!("{id:032x}")));
+    let (at, document) = (|offset: u32| format!("0000000000000003{offset:08x}"), "dd".repeat(32));
     let expected = [
-        format!("11{shop}{three}="),
-        format!("11{shop}{six}="),
-        format!("12{six}000000000000000300000004=04{}", hex::encode("midtrans/pay-3")),
-        format!("13{shop}fffffffffffffffcfffffffe={six}"),
+        format!("12{six}="),
+        format!("12{six}{}=04{}", at(6), hex::encode("midtrans/pay-1")),
+        format!("13{shop}fffffffffffffffcfffffffb={nine}"),
+        format!("13{shop}fffffffffffffffcfffffffd={six}"),
         format!("13{shop}fffffffffffffffcffffffff={three}"),
-        format!("14{shop}000000000000000300000002=000000000000000300000002"),
-        format!("14{shop}000000000000000300000003={six}{}00000002", hex::encode("A00")),
-        format!("15{shop}{}000000000000000300000005={three}", "dd".repeat(32)),
+        format!("1a{shop}={}{}{}{six}{}00000001", at(3), at(5), at(5), hex::encode("A00")),
+        format!("1a{shop}{}={}{}{}{nine}{}00000003", at(5), at(5), at(3), at(3), hex::encode("A01")),
+        format!("1b{shop}{document}={}{three}", at(7)),
+        format!("1b{shop}{document}{}={}{six}", at(8), at(8)),
     ];
-    assert_eq!(found, expected);
+    assert_eq!(rows(dir.path(), Table::Accounts as u8..=u8::MAX), expected);
 }

@@ -12,7 +12,7 @@ use std::path::Path;
 use rocksdb::DB;
 
 use super::derive::{Index, for_each_entry, for_each_row};
-use super::issued::RunCheck;
+use super::groups::GroupCheck;
 use super::rebuild;
 use crate::planted::{self, DiskBug};
 use crate::storage::keys::{self, Table};
@@ -22,18 +22,17 @@ use crate::storage::ledger::view;
 use crate::storage::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 11] = [
+pub(super) const INDEXES: [(Table, &str); 10] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
     (Table::Documents, "stamped documents"),
     (Table::Aliases, "payment aliases"),
     (Table::UnpaidDrills, "drills with unpaid orders"),
-    (Table::Accounts, "orders by account"),
     (Table::UnappliedPayments, "payments by order"),
     (Table::PlacedOrders, "newest orders by account"),
-    (Table::IssuedOrders, "issued orders by account"),
-    (Table::AccountStampings, "stampings by account"),
+    (Table::UnusedOrders, "unused stamps by account"),
+    (Table::AccountDocuments, "stampings by account"),
 ];
 
 /// An index that differs from the records.
@@ -63,7 +62,7 @@ struct Tally {
     difference: StateDigest,
     stored_entries: u64,
     expected_entries: u64,
-    has_broken_run: bool,
+    has_broken_group: bool,
 }
 
 impl LedgerScan {
@@ -78,8 +77,8 @@ pub(in crate::storage) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<I
     faults_of_database(&open_checkpoint(dir)?)
 }
 
-/// Checks a database that no node has loaded. If release 0.1.0 wrote it last, the indexes that a
-/// load builds are rightly missing or stale.
+/// Checks a database that no node has loaded. If an earlier release wrote it last, the indexes
+/// that a load builds are rightly missing or stale.
 pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
     let is_complete = rebuild::is_complete(db, &view::stored_meta(db)?)?;
     Ok(faults(db)?.into_iter().filter(|fault| is_complete || !fault.index.is_built_at_start()).collect())
@@ -103,21 +102,22 @@ fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
             subtract_stored(&records, table, tallies.entry(index).or_default())?;
         }
     }
-    tallies.retain(|_, tally| tally.difference != StateDigest::default() || tally.has_broken_run);
+    tallies.retain(|_, tally| tally.difference != StateDigest::default() || tally.has_broken_group);
     let fault =
         |(index, Tally { stored_entries, expected_entries, .. })| IndexFault { index, stored_entries, expected_entries };
     Ok(tallies.into_iter().map(fault).collect())
 }
 
 fn subtract_stored(records: &Records<'_, impl ReadSource>, table: Table, tally: &mut Tally) -> Result<(), StorageError> {
-    let mut runs = RunCheck::default();
+    let mut groups = GroupCheck::default();
     for_each_row(records, table, |key, value| {
-        let value = if table == Table::IssuedOrders { runs.unlink(key, value) } else { value };
-        tally.difference.remove(&keys::in_ledger(records.drill, key.to_vec()), value);
-        tally.stored_entries += 1;
+        groups.take(table, key, value, |key, value| {
+            tally.difference.remove(&keys::in_ledger(records.drill, key.to_vec()), value);
+            tally.stored_entries += 1;
+        });
         Ok(())
     })?;
-    tally.has_broken_run |= !runs.finish();
+    tally.has_broken_group |= !groups.finish();
     Ok(())
 }
 
@@ -130,7 +130,8 @@ mod tests {
         let others =
             [Table::Audit, Table::Corrections, Table::Drills, Table::Approvals, Table::Seals, Table::Quotas, Table::Endpoints]
                 .map(|table| table as u8);
-        let derived = (Table::Policies as u8 + 1..=Table::LAST as u8).filter(|tag| !others.contains(tag));
+        let is_other = |tag: &u8| others.contains(tag) || rebuild::RETIRED.iter().any(|table| *table as u8 == *tag);
+        let derived = (Table::Policies as u8 + 1..=Table::LAST as u8).filter(|tag| !is_other(tag));
         assert!(derived.eq(INDEXES.map(|(table, _)| table as u8)));
     }
 }

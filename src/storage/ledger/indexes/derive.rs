@@ -1,7 +1,7 @@
 //! Derivation of every index from the records, for a check or a rebuild. It must agree with what
 //! `entry_writer` and `IndexWriter` leave after each entry.
 
-use super::issued::Entry;
+use super::unused::Entry;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::domain::Order;
 use crate::storage::StorageError;
@@ -25,14 +25,14 @@ impl Index {
         Self { is_of_drills, tag: key[if is_of_drills { keys::DRILL_PREFIX_BYTES } else { 0 }] }
     }
 
-    /// Release 0.1.0 does not maintain these (`rebuild`).
+    /// Earlier releases do not maintain these (`rebuild`).
     pub(super) const fn is_built_at_start(self) -> bool {
         self.tag >= Table::Accounts as u8
     }
 }
 
-/// Visits the stored key and the value of each index entry that one ledger's records call for. A
-/// spent order is a run of its own.
+/// Visits the stored key and the value of each index entry that one ledger's records call for. The
+/// entries of a group are plain (`groups`).
 pub(super) fn for_each_entry(
     records: &Records<'_, impl ReadSource>,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
@@ -63,21 +63,21 @@ pub(super) fn for_each_entry(
         let order = order.as_ref().ok_or_else(stamping_without_order)?;
         holder_keys(order, &stamping).try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
         let value = keys::account_stamping_value(&stamping);
-        stamping.account_keys().try_for_each(|key| add(keys::account_stamping(&order.account, key, stamping.place), &value))?;
+        let plain = |key| keys::account_stamping(&order.account, key, Some(stamping.place));
+        stamping.account_keys().try_for_each(|key| add(plain(key), &value))?;
         stamping.serials().try_for_each(|(series, number)| add(keys::document(series, number), stamping.key().as_bytes()))
     })
 }
 
 fn of_order(order: &Order, add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>) -> Result<(), StorageError> {
-    add(keys::account_order(&order.account, order.id), &[])?;
     add(keys::placed_order(&order.account, order.placed), order.id.as_bytes())?;
     if order.is_awaiting_payment() {
         add(keys::expiry(order.expires_at, order.id), &[])?;
     }
     let Some(issue) = order.issue() else { return Ok(()) };
     add(keys::holder(order.series, issue.first), &keys::holder_value(order.id, order.quantity.get()))?;
-    let entry = if order.unused_stamps() > 0 { Entry::of(order) } else { Entry::Spent { other_end: issue.place } };
-    entry.with_value(|value| add(keys::issued_order(&order.account, issue.place), value))
+    let entry = Entry::of(order).filter(|entry| entry.stamps > 0);
+    entry.map_or(Ok(()), |entry| add(keys::unused_order(&order.account, Some(entry.issued)), &entry.encode()))
 }
 
 /// Visits a table in key order. The keys are those within its ledger.

@@ -1,38 +1,41 @@
 //! Secondary indexes by account and by order: their upkeep, their rebuild and their look-ups.
 //!
 //! They derive from the records alone, and the state digest does not cover them. So they exist at
-//! every feature level, also for records that release 0.1.0 wrote (`rebuild`). Placing an order and
-//! issuing it only append to them, and read nothing.
+//! every feature level, also for records that an earlier release wrote (`rebuild`). Their upkeep,
+//! and what a sale or a stamping reads, takes only point look-ups (`groups`).
 //!
 //! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
 
 pub(super) mod check;
 mod derive;
-mod issued;
+mod groups;
 mod reads;
 pub(super) mod rebuild;
 pub(super) mod repair;
 mod stamps;
+mod unused;
 
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};
 pub(crate) use stamps::{StampCursor, StampQuery, UsedStamp};
 
+use self::unused::{Entry, Queue};
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
 use crate::domain::ledger::Edit;
-use crate::domain::{AccountId, Change, DrillId, Order, Payment, PaymentOutcome, Place, Stamping};
+use crate::domain::{AccountId, Change, DrillId, Order, Payment, PaymentOutcome, Stamping};
 use crate::storage::codec::corrupt;
 use crate::storage::{StorageError, keys};
 
 /// Updates the indexes with the edits of one entry.
 #[derive(Default)]
 pub(super) struct IndexWriter {
-    stampings: Vec<(Option<DrillId>, Stamping)>,
-    /// The orders whose last unused stamp is gone, by account and place of issue.
-    spent: Vec<(Option<DrillId>, AccountId, Place)>,
+    /// Each with whether it is new.
+    stampings: Vec<(Option<DrillId>, Stamping, bool)>,
+    /// The orders whose unused stamps have changed, each with whether it was just issued.
+    unused: Vec<(Option<DrillId>, AccountId, Entry, bool)>,
 }
 
 impl IndexWriter {
@@ -44,45 +47,48 @@ impl IndexWriter {
             buffer.delete(&key);
         }
         match (before, after) {
-            (Some(Change::Order(before)), Change::Order(order))
-                if before.issue().is_none() || before.unused_stamps() != order.unused_stamps() =>
-            {
-                self.count_unused(buffer, drill, order);
-            }
+            (Some(Change::Order(before)), Change::Order(order)) => self.count_unused(drill, before.unused_stamps(), order),
             (None, Change::Order(order)) => {
-                add_order(buffer, drill, order);
-                self.count_unused(buffer, drill, order);
+                buffer.put(&keys::in_ledger(drill, keys::placed_order(&order.account, order.placed)), order.id.as_bytes());
+                self.count_unused(drill, 0, order);
             }
             (_, Change::Payment(payment)) => add_payment(buffer, drill, payment),
-            (_, Change::Stamping(stamping)) => self.stampings.push((drill, *stamping)),
+            (_, Change::Stamping(stamping)) => self.stampings.push((drill, *stamping, before.is_none())),
             _ => {}
         }
     }
 
-    fn count_unused(&mut self, buffer: &WriteBuffer, drill: Option<DrillId>, order: &Order) {
-        let Some(issue) = order.issue() else { return };
-        issued::Entry::of(order).put(buffer, drill, &order.account, issue.place);
-        if order.unused_stamps() == 0 {
-            self.spent.push((drill, order.account.clone(), issue.place));
-        }
+    fn count_unused(&mut self, drill: Option<DrillId>, unused_before: u32, order: &Order) {
+        let changed = Entry::of(order).filter(|entry| entry.stamps != unused_before);
+        self.unused.extend(changed.map(|entry| (drill, order.account.clone(), entry, unused_before == 0)));
     }
 
     /// Writes the entries that depend on others. Call it when `store` has all of the edits.
-    pub(super) fn finish(self, store: &WriteBehind) -> Result<(), StorageError> {
-        for (drill, stamping) in self.stampings {
-            let order = view::order(&Records { source: store, drill }, stamping.order)?;
-            let order = order.ok_or_else(stamping_without_order)?;
-            add_stamping(store.buffer(), drill, &order.account, &stamping);
+    pub(super) fn finish(mut self, store: &WriteBehind) -> Result<(), StorageError> {
+        let buffer = store.buffer();
+        self.stampings.sort_unstable_by_key(|(_, stamping, _)| stamping.place);
+        for (drill, stamping, is_new) in self.stampings {
+            let records = Records { source: store, drill };
+            let order = view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?;
+            if is_new {
+                add_stamping(&records, &order.account, &stamping)?;
+            }
             for key in holder_keys(&order, &stamping) {
-                store.buffer().put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
+                buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
             }
         }
-        for of_ledger in self.spent.chunk_by(|one, next| one.0 == next.0) {
-            let spent = of_ledger.iter().map(|(_, account, issued)| (account, *issued));
-            issued::join_runs(&Records { source: store, drill: of_ledger[0].0 }, store.buffer(), spent)?;
+        self.unused.sort_unstable_by_key(|(_, _, entry, _)| entry.issued);
+        for (drill, account, entry, is_new) in self.unused {
+            let queue = Queue { records: &Records { source: store, drill }, account: &account };
+            if is_new { queue.push(buffer, entry) } else { queue.update(buffer, entry) }?;
         }
         Ok(())
     }
+}
+
+/// Reads all that the indexes need for an order that was just placed or issued.
+pub(super) fn read_for_sale(records: &Records<'_, WriteBehind>, order: &Order) -> Result<(), StorageError> {
+    order.issue().map_or(Ok(()), |_| Queue { records, account: &order.account }.read_ends())
 }
 
 /// After a restore, a stamping may have serials outside its order's range. Each is a range of its
@@ -96,13 +102,9 @@ fn stamping_without_order() -> StorageError {
     corrupt("stampings", "one refers to no order")
 }
 
-fn add_order(buffer: &WriteBuffer, drill: Option<DrillId>, order: &Order) {
-    buffer.put(&keys::in_ledger(drill, keys::account_order(&order.account, order.id)), &[]);
-    buffer.put(&keys::in_ledger(drill, keys::placed_order(&order.account, order.placed)), order.id.as_bytes());
-}
-
 fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) {
     if let Some(key) = unapplied_key(drill, payment) {
+        buffer.put(&keys::in_ledger(drill, keys::unapplied_payment(payment.order, None)), &[]);
         buffer.put(&key, &keys::payment(&payment.name));
     }
 }
@@ -110,12 +112,15 @@ fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) 
 /// An applied payment needs no entry, because its order names it.
 fn unapplied_key(drill: Option<DrillId>, payment: &Payment) -> Option<Vec<u8>> {
     let is_applied = matches!(payment.outcome, PaymentOutcome::Applied(_));
-    (!is_applied).then(|| keys::in_ledger(drill, keys::unapplied_payment(payment.order, payment.recorded)))
+    (!is_applied).then(|| keys::in_ledger(drill, keys::unapplied_payment(payment.order, Some(payment.recorded))))
 }
 
-fn add_stamping(buffer: &WriteBuffer, drill: Option<DrillId>, account: &AccountId, stamping: &Stamping) {
+fn add_stamping(records: &Records<'_, WriteBehind>, account: &AccountId, stamping: &Stamping) -> Result<(), StorageError> {
     let value = keys::account_stamping_value(stamping);
     for key in stamping.account_keys() {
-        buffer.put(&keys::in_ledger(drill, keys::account_stamping(account, key, stamping.place)), &value);
+        let has_earlier = records.read(keys::account_stamping(account, key, None), |first| Ok(first != value))? == Some(true);
+        let key = keys::account_stamping(account, key, has_earlier.then_some(stamping.place));
+        records.source.buffer().put(&keys::in_ledger(records.drill, key), &value);
     }
+    Ok(())
 }

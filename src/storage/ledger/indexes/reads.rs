@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::issued::UnusedOrders;
+use super::unused::{self, Queue};
 use crate::domain::{AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode, Stamping};
 use crate::limits;
 use crate::planted::Bug;
@@ -43,9 +43,21 @@ impl RocksView {
     }
 
     pub(in crate::storage::ledger) fn oldest_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
+        let has_unapplied = self.records().read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some();
+        let mut found = if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
+        if let Some(issue) = self.order(id)?.as_ref().and_then(Order::issue) {
+            // After a correction, the name is free or belongs to a later payment.
+            found.extend(self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place));
+        }
+        found.sort_by_key(|payment| payment.recorded);
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    fn unapplied_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
+        let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::unapplied_payment(id, Some(place)));
         let (records, mut found) = (self.records(), Vec::new());
-        let mut cursor =
-            records.range(keys::unapplied_payment(id, keys::FIRST_PLACE), keys::unapplied_payment(id, keys::LAST_PLACE));
+        let mut cursor = records.range(start, end);
         cursor.seek_to_first();
         while found.len() < limit
             && let Some(key) = cursor.value()
@@ -59,12 +71,6 @@ impl RocksView {
             cursor.next();
         }
         cursor.status().map_err(rocks("read the ledger"))?;
-        if let Some(issue) = self.order(id)?.as_ref().and_then(Order::issue) {
-            // After a correction, the name is free or belongs to a later payment.
-            found.extend(self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place));
-        }
-        found.sort_by_key(|payment| payment.recorded);
-        found.truncate(limit);
         Ok(found)
     }
 
@@ -111,11 +117,12 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn balance_page(&self, account: &AccountId, from: Option<Place>) -> Result<BalancePage, StorageError> {
-        let (mut orders, mut page) = (UnusedOrders::new(&self.records(), account, from), BalancePage::default());
+        let queue = Queue { records: &self.records(), account };
+        let (mut next, mut page) = (queue.first_after(from)?, BalancePage::default());
         for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {
-            let Some((issued, unused)) = orders.advance()? else { return Ok(BalancePage { next: None, ..page }) };
-            *page.unused.entry(unused.series).or_default() += u64::from(unused.stamps);
-            page.next = Some(issued);
+            let Some(entry) = next else { return Ok(BalancePage { next: None, ..page }) };
+            *page.unused.entry(entry.series).or_default() += u64::from(entry.stamps);
+            (page.next, next) = (Some(entry.issued), queue.following(&entry)?);
         }
         Ok(page)
     }
@@ -126,10 +133,10 @@ pub(in crate::storage::ledger) fn next_unused(
     account: &AccountId,
     after: Option<Place>,
 ) -> Result<Option<Order>, StorageError> {
-    let Some((_, unused)) = UnusedOrders::new(records, account, after).advance()? else { return Ok(None) };
-    let order = view::order(records, unused.order)?;
-    let order = order.filter(|order| order.account == *account && order.unused_stamps() == unused.stamps && unused.stamps > 0);
-    order.map(Some).ok_or_else(|| corrupt("index of issued orders", format_args!("differs from order {}", unused.order)))
+    let Some(entry) = (Queue { records, account }).first_after(after)? else { return Ok(None) };
+    let order = view::order(records, entry.order)?;
+    let order = order.filter(|order| order.account == *account && order.unused_stamps() == entry.stamps && entry.stamps > 0);
+    order.map(Some).ok_or_else(|| unused::broken(&format!("differs from order {}", entry.order)))
 }
 
 pub(in crate::storage::ledger) fn account_stamping(
@@ -137,9 +144,8 @@ pub(in crate::storage::ledger) fn account_stamping(
     account: &AccountId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
-    let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::account_stamping(account, document, place));
-    let first = records.range(start, end).read_first(|_, value| keys::decode_account_stamping_value(value))?;
-    let Some((order, key)) = first.transpose()? else { return Ok(None) };
+    let first = records.read(keys::account_stamping(account, document, None), keys::decode_account_stamping_value)?;
+    let Some((order, key)) = first else { return Ok(None) };
     let stamping = view::stamping(records, order, key.unwrap_or(document))?;
     stamping.map(Some).ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))
 }

@@ -10,16 +10,14 @@ use std::path::Path;
 use rocksdb::DB;
 use rocksdb::checkpoint::Checkpoint;
 
-use super::check::{INDEXES, IndexFault, faults_of_database};
-use super::derive::{Index, for_each_row};
-use super::rebuild::{Writer, write_indexes};
+use super::check::{IndexFault, faults_of_database};
+use super::rebuild::rebuild;
 use crate::storage::codec::corrupt;
 use crate::storage::files::{io, remove_dir, rocks};
 use crate::storage::ledger::generation::Generation;
-use crate::storage::ledger::scan::{all_drills, digest_of_database, open_checkpoint};
-use crate::storage::ledger::source::Records;
+use crate::storage::ledger::scan::{digest_of_database, open_checkpoint};
 use crate::storage::ledger::view;
-use crate::storage::{MemoryBudget, StorageError, keys};
+use crate::storage::{MemoryBudget, StorageError};
 
 /// Verifies the records and checks the indexes, without modifying `ledger_dir`.
 pub(in crate::storage) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
@@ -47,24 +45,10 @@ pub(in crate::storage) fn rebuild_indexes(
     drop(old);
     fs::rename(scratch, Generation::path(ledger_dir, number + 1)).map_err(io("rename a checkpoint"))?;
     let new = Generation::open(ledger_dir, number + 1, memory)?;
-    let is_faulty = |index: Index| faults.iter().any(|fault| fault.index == index);
-    clear(&new, is_faulty)?;
-    write_indexes(&new, is_faulty)?;
+    rebuild(&new, |index| faults.iter().any(|fault| fault.index == index))?;
     if let Some(fault) = examine(&new)?.first() {
         return Err(corrupt("the ledger", format_args!("even after a rebuild, {fault}")));
     }
     new.make_current(ledger_dir, || ())?;
     remove_dir(&Generation::path(ledger_dir, number))
-}
-
-fn clear(generation: &Generation, is_wanted: impl Fn(Index) -> bool) -> Result<(), StorageError> {
-    let (source, mut writer) = (&**generation, Writer::new(generation));
-    for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
-        for (table, _) in INDEXES {
-            if is_wanted(Index { is_of_drills: drill.is_some(), tag: table as u8 }) {
-                for_each_row(&Records { source, drill }, table, |key, _| writer.delete(&keys::in_ledger(drill, key.to_vec())))?;
-            }
-        }
-    }
-    writer.flush()
 }

@@ -94,8 +94,12 @@ impl RocksView {
 
     /// The stampings that the account's index has under `key`, earliest first.
     fn stamps_under(&self, key: DocumentDigest, query: &StampQuery) -> Result<StampPage, StorageError> {
-        let first = query.from.map_or(keys::FIRST_PLACE, |from| from.stamping);
-        let [start, end] = [first, keys::LAST_PLACE].map(|place| keys::account_stamping(&query.account, key, place));
+        // A page that starts within the first stamping starts at the head.
+        let head = keys::account_stamping(&query.account, key, None);
+        let first =
+            self.records().read(head, |value| keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default()))?;
+        let from = query.from.map(|from| from.stamping).filter(|from| Some(*from) > first);
+        let [start, end] = [from, Some(keys::LAST_PLACE)].map(|place| keys::account_stamping(&query.account, key, place));
         let (mut cursor, mut page) = (self.records().range(start, end), StampPage::default());
         cursor.seek_to_first();
         // Only a reference's other documents are skipped, and each of those needs a restore.
