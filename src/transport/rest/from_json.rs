@@ -4,12 +4,19 @@
 //! It is stricter than protobuf's own JSON mapping where money is at stake. `20.000` means twenty
 //! thousand in Indonesia and twenty in JSON, so a number with a point is refused. So are a
 //! misspelt field and a repeated one, which would otherwise be dropped without a word.
+//!
+//! It writes the wire format as it reads. Building a tree of values, or a dynamic message, would
+//! cost a batch several times what the ledger does.
 
-use prost_reflect::{DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor, Value as Field};
+use std::fmt;
+
+use prost::encoding::{WireType, encode_key, encode_varint};
+use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
+use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
 use super::json_check::{check, quoted};
-use super::to_json::enum_names;
+use super::to_json::{enum_name, enum_names};
 use crate::limits;
 use crate::transport::errors::Failure;
 
@@ -26,35 +33,33 @@ pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
     }
 }
 
-/// `path` is that of the message in the request: empty, or ending with a dot.
-pub(super) fn message(
-    described: &MessageDescriptor,
-    fields: Map<String, Value>,
-    path: &str,
-) -> Result<DynamicMessage, Failure> {
-    let mut message = DynamicMessage::new(described.clone());
-    for (name, json) in fields {
-        let (field, path) = (field(described, &name, path)?, format!("{path}{name}"));
-        let value = match json {
-            Value::Null => continue,
-            Value::Array(items) if field.is_list() => list(&field, items, &path)?,
-            _ if field.is_list() => return Err(Failure::invalid(path, "must be an array")),
-            json => value(&field.kind(), json, &path)?,
-        };
-        if let Some(other) = field.containing_oneof().and_then(|oneof| oneof.fields().find(|other| message.has_field(other))) {
-            return Err(Failure::invalid(path, format_args!("must not be given together with {}", other.name())));
-        }
-        message.set_field(&field, value);
+/// Returns the encoded message that a whole body describes.
+pub(super) fn message_of_body(described: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, Failure> {
+    let (mut encoder, mut json) = (Encoder::default(), serde_json::Deserializer::from_slice(body));
+    match json.deserialize_map(Root(&mut encoder, described)).and_then(|()| json.end()) {
+        Ok(()) => Ok(encoder.bytes),
+        // The slower way explains every fault, and takes a byte order mark or an empty body.
+        Err(_) => message(described, object(body)?),
     }
-    Ok(message)
 }
 
-pub(super) fn field(described: &MessageDescriptor, name: &str, path: &str) -> Result<FieldDescriptor, Failure> {
-    described.get_field_by_name(name).ok_or_else(|| {
-        let known: Vec<String> = described.fields().map(|field| field.name().to_owned()).collect();
-        let advice = if known.is_empty() { "there are none".to_owned() } else { format!("use {}", known.join(", ")) };
-        Failure::invalid(format!("{path}{}", quoted(name)), format_args!("is not a field: {advice}"))
-    })
+/// Returns the encoded message with these fields.
+pub(super) fn message(described: &MessageDescriptor, fields: Map<String, Value>) -> Result<Vec<u8>, Failure> {
+    let mut encoder = Encoder::default();
+    match Value::Object(fields).deserialize_map(Root(&mut encoder, described)) {
+        Ok(()) => Ok(encoder.bytes),
+        Err(problem) => Err(Failure::invalid(encoder.path.strip_prefix('.').unwrap_or("body"), problem)),
+    }
+}
+
+pub(super) fn field(described: &MessageDescriptor, name: &str) -> Result<FieldDescriptor, Failure> {
+    described.get_field_by_name(name).ok_or_else(|| Failure::invalid(quoted(name), not_a_field(described)))
+}
+
+fn not_a_field(described: &MessageDescriptor) -> String {
+    let known: Vec<String> = described.fields().map(|field| field.name().to_owned()).collect();
+    let advice = if known.is_empty() { "there are none".to_owned() } else { format!("use {}", known.join(", ")) };
+    format!("is not a field: {advice}")
 }
 
 /// Returns the JSON for a query parameter of this kind. Text that does not fit stays text, and
@@ -66,49 +71,221 @@ pub(super) fn of_text(kind: &Kind, text: &str) -> Value {
     }
 }
 
-fn list(field: &FieldDescriptor, items: Vec<Value>, path: &str) -> Result<Field, Failure> {
-    if items.len() > limits::BATCH_COMMANDS_MAX {
-        return Err(Failure::invalid(
-            path,
-            format_args!("has {} items: no list may have more than {}", items.len(), limits::BATCH_COMMANDS_MAX),
-        ));
+#[derive(Default)]
+struct Encoder {
+    bytes: Vec<u8>,
+    values: usize,
+    /// After an error: where it is, such as `.commands[0].place_order`.
+    path: String,
+}
+
+impl Encoder {
+    /// Puts `step` before the path of an error.
+    fn through(&mut self, step: fmt::Arguments<'_>) {
+        self.path.insert_str(0, &step.to_string());
     }
-    let items = items.into_iter().enumerate().map(|(index, item)| value(&field.kind(), item, &format!("{path}[{index}]")));
-    items.collect::<Result<_, _>>().map(Field::List)
-}
 
-fn value(kind: &Kind, json: Value, path: &str) -> Result<Field, Failure> {
-    let converted = match (kind, json) {
-        (Kind::Message(described), Value::Object(fields)) => {
-            Ok(Field::Message(message(described, fields, &format!("{path}."))?))
+    fn message<'de, A: MapAccess<'de>>(&mut self, described: &MessageDescriptor, mut entries: A) -> Result<(), A::Error> {
+        // Each with whether it has a value.
+        let mut given = Vec::<(FieldDescriptor, bool)>::new();
+        while let Some(field) = entries.next_key_seed(Name(self, described))? {
+            let has_value =
+                entries.next_value_seed(Field { encoder: self, field: &field, is_item: false }).and_then(|has_value| {
+                    let oneof = field.containing_oneof().filter(|_| has_value);
+                    let excludes = |other: &FieldDescriptor| oneof.is_some() && other.containing_oneof() == oneof;
+                    match given.iter().find(|(other, is_set)| other.number() == field.number() || *is_set && excludes(other)) {
+                        Some((other, _)) => {
+                            Err(Error::custom(format_args!("must not be given together with {}", other.name())))
+                        }
+                        None => Ok(has_value),
+                    }
+                });
+            let has_value = has_value.inspect_err(|_| self.through(format_args!(".{}", field.name())))?;
+            given.push((field, has_value));
         }
-        (Kind::Message(_), _) => Err("must be an object".to_owned()),
-        (Kind::String, Value::String(text)) => Ok(Field::String(text)),
-        (Kind::String, _) => Err("must be a string".to_owned()),
-        (Kind::Bytes, json) => (json.as_str().and_then(|text| hex::decode(text).ok()))
-            .map(|bytes| Field::Bytes(bytes.into()))
-            .ok_or_else(|| "must be a string of hexadecimal digits, as sha256sum prints them".to_owned()),
-        (Kind::Enum(described), json) => enum_number(described, &json).map(Field::EnumNumber),
-        (Kind::Bool, json) => json.as_bool().map(Field::Bool).ok_or_else(|| "must be true or false".to_owned()),
-        (Kind::Int32, json) => integer(&json).map(Field::I32),
-        (Kind::Int64, json) => integer(&json).map(Field::I64),
-        (Kind::Uint32, json) => integer(&json).map(Field::U32),
-        (Kind::Uint64, json) => integer(&json).map(Field::U64),
-        _ => Err("has a type that REST does not support".to_owned()),
-    };
-    converted.map_err(|limit| Failure::invalid(path, limit))
+        Ok(())
+    }
 }
 
-fn integer<T: TryFrom<i128>>(json: &Value) -> Result<T, String> {
-    let whole = json.as_number().and_then(serde_json::Number::as_i128);
-    let whole = whole.ok_or("must be a whole number without quotes, point or separators, such as 20000")?;
-    T::try_from(whole).map_err(|_| format!("is out of range: {whole}"))
+/// The request message.
+struct Root<'a>(&'a mut Encoder, &'a MessageDescriptor);
+
+impl<'de> Visitor<'de> for Root<'_> {
+    type Value = ();
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<(), A::Error> {
+        self.0.values += 1;
+        self.0.message(self.1, entries)
+    }
 }
 
-fn enum_number(described: &EnumDescriptor, json: &Value) -> Result<i32, String> {
-    let allowed = || enum_names(described).filter(|(number, _)| *number != 0);
-    allowed()
-        .find(|(_, name)| json.as_str() == Some(name))
-        .map(|(number, _)| number)
-        .ok_or_else(|| format!("must be one of {}", allowed().map(|(_, name)| name).collect::<Vec<_>>().join(", ")))
+/// The name of a message's field.
+struct Name<'a>(&'a mut Encoder, &'a MessageDescriptor);
+
+impl<'de> DeserializeSeed<'de> for Name<'_> {
+    type Value = FieldDescriptor;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<FieldDescriptor, D::Error> {
+        deserializer.deserialize_str(self)
+    }
+}
+
+impl Visitor<'_> for Name<'_> {
+    type Value = FieldDescriptor;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a name")
+    }
+
+    fn visit_str<E: Error>(self, name: &str) -> Result<FieldDescriptor, E> {
+        self.1.get_field_by_name(name).ok_or_else(|| {
+            self.0.through(format_args!(".{}", quoted(name)));
+            E::custom(not_a_field(self.1))
+        })
+    }
+}
+
+/// The value of a field, or one item of it. The result is false for `null`.
+struct Field<'a> {
+    encoder: &'a mut Encoder,
+    field: &'a FieldDescriptor,
+    is_item: bool,
+}
+
+impl Field<'_> {
+    /// The kind of the value, or `None` if it must be an array.
+    fn kind(&self) -> Option<Kind> {
+        (self.is_item || !self.field.is_list()).then(|| self.field.kind())
+    }
+
+    fn wrong_type<T, E: Error>(&self) -> Result<T, E> {
+        Err(E::custom(match self.kind() {
+            None => "must be an array",
+            Some(Kind::Message(_)) => "must be an object",
+            Some(Kind::String) => "must be a string",
+            Some(Kind::Bytes) => "must be a string of hexadecimal digits, as sha256sum prints them",
+            Some(Kind::Bool) => "must be true or false",
+            Some(Kind::Int32 | Kind::Int64 | Kind::Uint32 | Kind::Uint64) => {
+                "must be a whole number without quotes, point or separators, such as 20000"
+            }
+            Some(Kind::Enum(described)) => {
+                let allowed: Vec<_> = enum_names(&described).filter(|(number, _)| *number != 0).map(|(_, name)| name).collect();
+                return Err(E::custom(format_args!("must be one of {}", allowed.join(", "))));
+            }
+            Some(_) => "has a type that REST does not support",
+        }))
+    }
+
+    fn varint<E>(self, value: u64) -> Result<bool, E> {
+        encode_key(self.field.number(), WireType::Varint, &mut self.encoder.bytes);
+        encode_varint(value, &mut self.encoder.bytes);
+        Ok(true)
+    }
+
+    fn delimited<E>(self, value: &[u8]) -> Result<bool, E> {
+        encode_key(self.field.number(), WireType::LengthDelimited, &mut self.encoder.bytes);
+        encode_varint(value.len() as u64, &mut self.encoder.bytes);
+        self.encoder.bytes.extend_from_slice(value);
+        Ok(true)
+    }
+
+    fn integer<E: Error>(self, whole: i128) -> Result<bool, E> {
+        let signed = |value: i64| value.cast_unsigned();
+        let value = match self.kind() {
+            Some(Kind::Int32) => i32::try_from(whole).map(i64::from).map(signed),
+            Some(Kind::Int64) => i64::try_from(whole).map(signed),
+            Some(Kind::Uint32) => u32::try_from(whole).map(u64::from),
+            Some(Kind::Uint64) => u64::try_from(whole),
+            _ => return self.wrong_type(),
+        };
+        self.varint(value.map_err(|_| E::custom(format_args!("is out of range: {whole}")))?)
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for Field<'_> {
+    type Value = bool;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<bool, D::Error> {
+        self.encoder.values += 1;
+        if self.encoder.values > limits::JSON_VALUES_MAX {
+            return Err(Error::custom(format_args!("is past the limit of {} values", limits::JSON_VALUES_MAX)));
+        }
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Field<'_> {
+    type Value = bool;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("any value")
+    }
+
+    fn visit_unit<E: Error>(self) -> Result<bool, E> {
+        if self.is_item { self.wrong_type() } else { Ok(false) }
+    }
+
+    fn visit_bool<E: Error>(self, value: bool) -> Result<bool, E> {
+        if self.kind() == Some(Kind::Bool) { self.varint(value.into()) } else { self.wrong_type() }
+    }
+
+    fn visit_i64<E: Error>(self, value: i64) -> Result<bool, E> {
+        self.integer(value.into())
+    }
+
+    fn visit_u64<E: Error>(self, value: u64) -> Result<bool, E> {
+        self.integer(value.into())
+    }
+
+    fn visit_f64<E: Error>(self, _: f64) -> Result<bool, E> {
+        self.wrong_type()
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<bool, E> {
+        match self.kind() {
+            Some(Kind::String) => self.delimited(text.as_bytes()),
+            Some(Kind::Bytes) => match hex::decode(text) {
+                Ok(bytes) => self.delimited(&bytes),
+                Err(_) => self.wrong_type(),
+            },
+            Some(Kind::Enum(described)) => {
+                match described.values().find(|value| value.number() != 0 && enum_name(value) == text) {
+                    Some(value) => self.varint(i64::from(value.number()).cast_unsigned()),
+                    None => self.wrong_type(),
+                }
+            }
+            _ => self.wrong_type(),
+        }
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<bool, A::Error> {
+        if self.kind().is_some() {
+            return self.wrong_type();
+        }
+        let Self { encoder, field, .. } = self;
+        let (count, max) = (items.size_hint().unwrap_or_default(), limits::BATCH_COMMANDS_MAX);
+        // Only a parsed list knows its length.
+        for index in (0..max).take_while(|_| count <= max) {
+            let item = items.next_element_seed(Field { encoder, field, is_item: true });
+            if item.inspect_err(|_| encoder.through(format_args!("[{index}]")))?.is_none() {
+                return Ok(true);
+            }
+        }
+        match items.next_element::<IgnoredAny>()? {
+            Some(_) => Err(Error::custom(format_args!("has {count} items: no list may have more than {max}"))),
+            None => Ok(true),
+        }
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<bool, A::Error> {
+        let Some(Kind::Message(described)) = self.kind() else { return self.wrong_type() };
+        let start = self.encoder.bytes.len();
+        self.encoder.message(&described, entries)?;
+        let fields = self.encoder.bytes.split_off(start);
+        self.delimited(&fields)
+    }
 }

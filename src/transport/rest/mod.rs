@@ -23,7 +23,6 @@ use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Method, Request, Response, StatusCode, Version};
-use prost_reflect::DynamicMessage;
 use tonic::body::Body;
 use tonic::codegen::StdError;
 use tonic::{Code, Status};
@@ -169,14 +168,14 @@ async fn transcode(operation: &Operation, answer: Response<Body>) -> Result<Resp
         return Err(status.into());
     }
     let body = body.to_bytes();
-    let message = body.get(PREFIX_BYTES..).and_then(|encoded| DynamicMessage::decode(operation.rpc.output(), encoded).ok());
-    let message = message.ok_or_else(unreadable)?;
+    let output = operation.rpc.output();
+    let message = to_json::Json(&output, body.get(PREFIX_BYTES..).ok_or_else(unreadable)?);
     if operation.route.output == Output::Image {
-        let (kind, image) = (message.get_field_by_name("content_type"), message.get_field_by_name("image"));
-        let found = kind.as_ref().and_then(|kind| kind.as_str()).zip(image.as_ref().and_then(|image| image.as_bytes()));
-        return found.map(|(kind, image)| response(kind, image.clone())).ok_or_else(|| unreadable().into());
+        let kind = to_json::bytes_of(&message, "content_type").and_then(|kind| str::from_utf8(kind).ok());
+        let found = kind.zip(to_json::bytes_of(&message, "image"));
+        return found.map(|(kind, image)| response(kind, body.slice_ref(image))).ok_or_else(|| unreadable().into());
     }
-    let mut json = serde_json::to_vec(&to_json::Json(&message)).map_err(|_| unreadable())?;
+    let mut json = serde_json::to_vec(&message).map_err(|_| unreadable())?;
     json.push(b'\n');
     let mut response = response(JSON, json.into());
     if let Some(index) = head.extensions.get::<LogIndex>() {

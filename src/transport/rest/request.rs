@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
 use hyper::{HeaderMap, Method, Request, StatusCode, Uri};
-use prost::Message as _;
 use prost_reflect::MessageDescriptor;
 use serde_json::{Map, Value};
 use tonic::body::Body;
@@ -75,6 +74,7 @@ fn grpc_timeout(header: &HeaderValue) -> Result<HeaderValue, Failure> {
 fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -> Result<Vec<u8>, Failure> {
     let input = operation.rpc.input();
     let mut fields = match (operation.has_body(), form_urlencoded::parse(query.as_bytes()).next()) {
+        (true, None) if path.is_empty() => return from_json::message_of_body(&input, body),
         (true, None) => from_json::object(body)?,
         (true, Some((name, _))) => {
             return Err(Failure::invalid(
@@ -90,7 +90,7 @@ fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -
             return Err(Failure::invalid(name, "differs from the one in the path"));
         }
     }
-    Ok(from_json::message(&input, fields, "")?.encode_to_vec())
+    from_json::message(&input, fields)
 }
 
 /// Returns the query's parameters as they would stand in JSON. A list is a repeated parameter, or
@@ -98,7 +98,7 @@ fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -
 fn query_fields(input: &MessageDescriptor, query: &str) -> Result<Map<String, Value>, Failure> {
     let mut fields = Map::new();
     for (name, text) in form_urlencoded::parse(query.as_bytes()) {
-        let field = from_json::field(input, &name, "")?;
+        let field = from_json::field(input, &name)?;
         if text.is_empty() {
             continue;
         }

@@ -13,7 +13,7 @@ use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
 use prost::Message as _;
-use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor};
+use prost_reflect::{DescriptorPool, MessageDescriptor};
 use serde_json::Value;
 
 pub(crate) use self::derive::Event;
@@ -143,8 +143,7 @@ pub(crate) fn to_json(event: &v1::Event) -> Value {
         let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS).expect("the build wrote these descriptors");
         pool.get_message_by_name("stampede.v1.Event").expect("the client port has events")
     });
-    let message = DynamicMessage::decode(EVENT.clone(), &*event.encode_to_vec()).expect("it is a message of this type");
-    serde_json::to_value(Json(&message)).expect("an event has no map and no enum")
+    serde_json::to_value(Json(&EVENT, &event.encode_to_vec())).expect("an event has no map and no enum")
 }
 
 #[cfg(test)]
