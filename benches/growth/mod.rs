@@ -1,4 +1,4 @@
-//! Growth benchmark: one cluster is filled by batches, and measured as its ledger grows.
+//! Growth benchmark: one cluster is filled by realistic batches, and measured as its ledger grows.
 //!
 //! A run can be long, so results are saved as they come, and a failed measurement does not prevent
 //! the later ones. It still fails the run.
@@ -14,7 +14,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 
 use self::report::{Mark, Report, Sample};
-use crate::load::orders::Ids;
+use crate::load::realistic::{Api, Unpaid};
 use crate::load::{Plan, Window};
 use crate::support::cluster::{self, Cluster};
 use crate::support::failed::BenchError;
@@ -30,6 +30,7 @@ const BATCH_ORDERS: usize = 1_000;
 
 struct Growth {
     cluster: Cluster,
+    unpaid: Unpaid,
     report: Report,
     /// Orders between two samples.
     step: u64,
@@ -44,7 +45,8 @@ pub async fn run() -> Result<(), BenchError> {
     let report = Report::new(cluster::version().await?);
     // The profile of the deployment samples. Three nodes compact on one disk, which can stall.
     let cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
-    let mut growth = Growth { cluster, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
+    let unpaid = cluster.buyers(1).await?.place_unpaid().await?;
+    let mut growth = Growth { cluster, unpaid, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
     operations::open_small_account(&growth.cluster).await?;
     for stop in stops {
         if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
@@ -87,7 +89,7 @@ impl Growth {
         println!("    orders   orders/s    p50 ms    p99 ms  memory MiB  disk MiB (of the largest node)");
         while self.report.orders() < until {
             let (cluster, before) = (&self.cluster, self.report.orders());
-            let window = sell(cluster, self.step.min(until - before)).await?;
+            let window = self.sell(self.step.min(until - before)).await?;
             let memory: Vec<_> = cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
             let sample = Sample {
                 orders: before + window.completed,
@@ -153,7 +155,7 @@ impl Growth {
         operation: impl AsyncFnOnce(&mut Cluster) -> Result<Duration, BenchError>,
     ) -> Result<(), BenchError> {
         let measure = async |growth: &mut Self| {
-            sell(&growth.cluster, growth.step).await?;
+            growth.sell(growth.step).await?;
             growth.cluster.caught_up().await;
             let took = operation(&mut growth.cluster).await?;
             println!("{name}: {took:.2?}");
@@ -162,8 +164,8 @@ impl Growth {
         };
         self.attempt(name, measure).await.map(drop)
     }
-}
 
-async fn sell(cluster: &Cluster, orders: u64) -> Result<Window, BenchError> {
-    cluster.buyers(1).await?.batches(CALLERS, BATCH_ORDERS, Ids::Ordered, Plan::Orders(orders)).await
+    async fn sell(&self, orders: u64) -> Result<Window, BenchError> {
+        self.cluster.buyers(1).await?.sales(&self.unpaid, Api::Grpc, CALLERS, BATCH_ORDERS, Plan::Orders(orders)).await
+    }
 }
