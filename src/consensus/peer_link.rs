@@ -101,6 +101,12 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
 
+    /// Whether the peer's machine responds that nothing listens at its address. Silence, or any
+    /// other failure, is no such response.
+    fn refuses_connections(&self, _within: Duration) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
+    }
+
     /// No node is repaired over a link that does not implement this call.
     fn inspect(
         &self,

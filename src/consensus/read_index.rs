@@ -17,6 +17,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::api::{ReadError, RetryReason};
+use super::health::confirmations::Confirmations;
 use super::health::leadership::Leadership;
 use super::metrics::Metrics;
 use super::peer_link::{LinkError, PeerLink, Peers};
@@ -50,6 +51,7 @@ struct Rounds {
 pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
     links: Arc<Links<P>>,
+    confirmations: Arc<Confirmations>,
     metrics: Arc<Metrics>,
     applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
     /// Rounds that this node runs as the leader.
@@ -67,6 +69,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     pub(super) fn new(
         raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
         links: Arc<Links<P>>,
+        confirmations: Arc<Confirmations>,
         metrics: Arc<Metrics>,
         applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
         permits: Arc<Semaphore>,
@@ -74,6 +77,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         Arc::new(Self {
             raft,
             links,
+            confirmations,
             metrics,
             applied_end,
             local_rounds: Mutex::default(),
@@ -197,15 +201,24 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
                 respond_all(waiting, &Ok(applied));
                 continue;
             }
-            let round = match self.raft.get_read_log_id(ReadPolicy::ReadIndex).await {
-                Ok((read, _)) => Ok(read.index()),
-                Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(_))) => Err(RoundError::NotLeader),
-                Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => {
-                    Err(RoundError::Failed(RetryReason::NoLeader))
-                }
-                Err(RaftError::Fatal(fatal)) => Err(RoundError::Stopped(fatal.to_string())),
-            };
-            respond_all(waiting, &round);
+            respond_all(waiting, &self.confirm_leadership().await);
+        }
+    }
+
+    async fn confirm_leadership(&self) -> Round {
+        let round = self.confirmations.begin_round();
+        loop {
+            let (read, _) = self.raft.get_read_log_id(ReadPolicy::ReadIndex).await.map_err(|error| match error {
+                RaftError::APIError(LinearizableReadError::ForwardToLeader(_)) => RoundError::NotLeader,
+                RaftError::APIError(LinearizableReadError::QuorumNotEnough(_)) => RoundError::Failed(RetryReason::NoLeader),
+                RaftError::Fatal(fatal) => RoundError::Stopped(fatal.to_string()),
+            })?;
+            let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
+            // A read index is never before the leader's first entry, so it has the leader's term.
+            let (me, term) = (*self.raft.node_id(), read.log_id().leader_id.term);
+            if self.confirmations.has_quorum(me, term, round, membership.membership().get_joint_config()) {
+                return Ok(read.index());
+            }
         }
     }
 

@@ -43,6 +43,18 @@ pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
 pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a follower may learn a commit late, so that the next entry can carry it. A lone client's
+/// next call arrives well within it.
+pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
+/// How long frequent heartbeats share a stream. A new one has the peer's current address and
+/// certificate.
+pub(crate) const HEARTBEAT_STREAM_AGE_MAX: Duration = Duration::from_secs(1);
+/// Calls that check whether a leader is dead. One may use the broken connection, and one may arrive
+/// just before the port closes.
+pub(crate) const DEAD_LEADER_PROBES: u32 = 4;
+/// Commits that may wait for the ledger before Raft itself waits: several seconds of load, which
+/// outlasts a replay.
+pub(crate) const APPLY_QUEUE_COMMITS_MAX: u64 = 8_192;
 /// Backoff before retrying an unreachable peer.
 pub const PEER_BACKOFF: Duration = Duration::from_millis(50);
 /// How long a peer's last clock reading is used to estimate its clock. At 50 ppm, two clocks drift

@@ -226,6 +226,12 @@ impl Cluster {
         }
     }
 
+    /// Like [`Self::crash`], but the machine stays up, and so closes the node's connections.
+    pub fn kill(&self, node_id: u64) {
+        self.crash(node_id);
+        self.running().iter().for_each(|(_, node, _)| node.append_broke());
+    }
+
     /// Returns the node and its incarnation number, if it is running.
     pub fn node(&self, node_id: u64) -> Option<(SimNode, u64)> {
         match &self.lock().get(&node_id)?.power {

@@ -68,11 +68,11 @@ pub fn others(node_id: u64) -> Vec<u64> {
     NODES.into_iter().filter(|other| *other != node_id).collect()
 }
 
-fn towards(node_id: u64) -> BTreeSet<Direction> {
+pub fn towards(node_id: u64) -> BTreeSet<Direction> {
     others(node_id).into_iter().map(|other| (other, node_id)).collect()
 }
 
-fn from(node_id: u64) -> BTreeSet<Direction> {
+pub fn from(node_id: u64) -> BTreeSet<Direction> {
     others(node_id).into_iter().map(|other| (node_id, other)).collect()
 }
 
@@ -431,7 +431,7 @@ fn leader_that_receives_nothing_is_replaced() {
 }
 
 /// Disk faults that make every operation take `stall`.
-fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
+pub fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
     let stall = u64::try_from(stall.as_micros()).expect("seconds");
     DiskFaults { stall_chance: 1_000_000, stall: (stall, stall), ..cluster.swarm.disk.clone() }
 }

@@ -20,7 +20,7 @@ mod compaction;
 mod directed;
 mod disk;
 mod divergence;
-mod leadership_transfer;
+mod leaders;
 mod ledger;
 mod levels;
 mod low_disks;

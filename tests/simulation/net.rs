@@ -421,6 +421,10 @@ impl PeerLink for SimLink {
         self.call("digest", request, within, move |node, request| async move { node.on_digest(request, within).await }).await
     }
 
+    async fn refuses_connections(&self, _within: Duration) -> bool {
+        self.network.cut_of((self.from, self.to)) != Some(Cut::BlackHole) && self.connect().is_err()
+    }
+
     async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
         self.call("inspect", request, within, move |node, request| async move { node.inspected(request).await }).await
     }

@@ -151,7 +151,11 @@ fn towards(members: &[u64], node_id: u64) -> BTreeSet<Direction> {
 
 fn crash(cluster: &Cluster, nodes: &[u64]) {
     for node_id in nodes.iter().copied() {
-        cluster.crash(node_id);
+        if cluster.network.life(node_id).is_multiple_of(2) {
+            cluster.kill(node_id);
+        } else {
+            cluster.crash(node_id);
+        }
         let at_once = cluster.world.chance(RngStream::Schedule, cluster.swarm.schedule.restart_at_once_chance);
         let down = cluster.world.micros(RngStream::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
         let cluster = cluster.clone();

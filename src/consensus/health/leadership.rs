@@ -120,6 +120,10 @@ impl<RT: AsyncRuntime> LeaderContact<RT> {
         *self.0.lock() = Some((TypeConfig::<RT>::now(), unanswered));
     }
 
+    pub(crate) fn last(&self) -> Option<InstantOf<TypeConfig<RT>>> {
+        self.0.lock().map(|(at, _)| at)
+    }
+
     /// Whether there was contact in both directions within `duration`. With one direction only, the
     /// leader cannot serve this node's clients.
     pub(crate) fn is_within(&self, duration: Duration) -> bool {

@@ -10,13 +10,14 @@ mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
 pub(crate) mod repair;
+mod replay;
 mod restored;
 mod startup;
 pub(super) mod status;
 mod tasks;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -48,6 +49,7 @@ use super::proposer::request::Origin;
 use super::raft::config::raft_config;
 use super::raft::log_store::RaftLog;
 use super::raft::network::{Links, NetworkFactory, PeerHealth};
+use super::raft::replay::Replay;
 use super::raft::state_machine::StateMachine;
 use super::read_index::ReadIndexer;
 use super::repair::gate::Gate;
@@ -88,6 +90,8 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) isolation: Arc<IsolationDetector<RT>>,
     /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
+    pub(super) leader_probe: tasks::dead_leader::LeaderProbe<RT>,
+    pub(super) replay: Arc<Replay>,
     pub(super) draining: Arc<DrainState>,
     pub(super) gate: Arc<Gate>,
     pub(super) rebuild_permit: repair::rebuild::RebuildPermit<RT>,
@@ -127,8 +131,8 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// Starts the node from the state in `log` and `ledger`. It takes part in Raft from then on.
-    /// `budget` limits the size of the log.
+    /// Starts the node from the state in `log` and `ledger`. It takes part in Raft from then on,
+    /// while it may still replay its log. `budget` limits the size of the log.
     ///
     /// # Errors
     /// The settings are invalid, or the log and the ledger are inconsistent.
@@ -172,7 +176,10 @@ where
         let (log, gate) = startup::prepare::<RT, L, S>(settings.node_id, log, &ledger, clock()).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
-        let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
+        let (mut state_machine, applied_end) =
+            StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
+        let replay = Arc::new(startup::background_replay(&log, &ledger, &gate));
+        let replaying = state_machine.defer(replay.clone(), log.clone());
         let time = Arc::new(ClusterClock::new(clock));
         let heard = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
         let append_timeout = settings.scaled(limits::APPEND_TIMEOUT);
@@ -185,21 +192,11 @@ where
         })?;
         time.track_membership(raft.server_metrics());
         heard.silence.track_membership(raft.server_metrics());
-        let target = RaftTarget {
-            raft: raft.clone(),
-            links: links.clone(),
-            time: time.clone(),
-            last_timestamp: AtomicU64::new(0),
-            lease: settings.election_timeout_max,
-            beyond_lease: Default::default(),
-            #[cfg(feature = "planted-bugs")]
-            ledger: ledger.clone(),
-            #[cfg(feature = "planted-bugs")]
-            blocks: super::planted::unfenced_block::Blocks::default(),
-        };
+        let target = RaftTarget::new(raft.clone(), links.clone(), time.clone(), settings.election_timeout_max, &ledger);
         let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
         let proposer = Proposer::start(target, metrics.clone(), read_permits.clone(), settings.entries_in_flight_max);
-        let reads = ReadIndexer::new(raft.clone(), links.clone(), metrics.clone(), applied_end, read_permits);
+        let confirmations = heard.confirmations.clone();
+        let reads = ReadIndexer::new(raft.clone(), links.clone(), confirmations, metrics.clone(), applied_end, read_permits);
         let leader_contact = Arc::<LeaderContact<RT>>::default();
         let isolation = Arc::new(IsolationDetector::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
         drop(TypeConfig::<RT>::spawn(links.clone().track_membership::<RT>(raft.server_metrics())));
@@ -220,12 +217,15 @@ where
             divergence: heard.divergence.clone(),
             isolation,
             changing_members: Arc::default(),
+            leader_probe: Default::default(),
+            replay,
             draining: heard.draining.clone(),
             gate,
             rebuild_permit: Default::default(),
             stopped: Arc::default(),
         };
         let node = Self { inner: Arc::new(inner) };
+        node.spawn_replay(replaying);
         node.spawn_background_tasks();
         Ok(node)
     }
@@ -303,16 +303,15 @@ where
             self.inner.metrics.reads_retry.add(1);
             return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
         }
-        if consistency == Consistency::Linearizable {
-            let caught_up = self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await;
-            match &caught_up {
-                Ok(()) => self.inner.metrics.reads_answered.add(1),
-                Err(_) => self.inner.metrics.reads_retry.add(1),
-            }
-            caught_up?;
-        } else {
-            self.inner.metrics.reads_answered.add(1);
+        let caught_up = match consistency {
+            Consistency::Linearizable => self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await,
+            Consistency::Stale => self.wait_for_replay(within).await,
+        };
+        match &caught_up {
+            Ok(()) => self.inner.metrics.reads_answered.add(1),
+            Err(_) => self.inner.metrics.reads_retry.add(1),
         }
+        caught_up?;
         let view = self.inner.ledger.view();
         let index = view.meta().applied.map_or(0, |applied| applied.index);
         let term = self.inner.raft.server_metrics().borrow_watched().vote.leader_id.term;
@@ -393,6 +392,7 @@ where
         self.begin_stop();
         self.inner.stopped.store(true, Ordering::Release);
         self.inner.proposer.stop("the node is stopping");
+        self.inner.replay.finish();
         // The result only says whether the task panicked; `status` has the reason.
         let _ = self.inner.raft.shutdown().await;
         self.inner.log.save_committed_now();

@@ -77,6 +77,7 @@ where
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
         // As of the stream's start, because a response may be computed before a repair finishes.
         let (gate, is_in_repair) = (self.inner.gate.clone(), self.inner.gate.phase() != Phase::Trusted);
+        let replay = self.inner.replay.clone();
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
                 if let Err(StreamAppendError::Conflict(lacked)) = &result
@@ -91,7 +92,7 @@ where
                     heard.record(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
                 let in_repair = is_in_repair && gate.phase() != Phase::Trusted;
-                let declines_to_lead = draining.is_local_draining() || in_repair;
+                let declines_to_lead = draining.is_local_draining() || in_repair || replay.is_running();
                 let response =
                     wire::append_result_to_wire(&result, time.local_ms(), low_disks.is_local_low(), declines_to_lead);
                 Ok(AppendResponse { start: gate.run.start(), in_repair, ..response })
@@ -148,6 +149,9 @@ where
         gate.learn_marks(&request.mark)?;
         let request = wire::vote_request_from_wire(request)?;
         gate.check_vote(request.last_log_id)?;
+        if !request.leadership_transfer && self.hears_leader_again() {
+            return Err(PeerError::Refused("this node has a leader".to_owned()));
+        }
         let mark = gate.mark_of(request.vote.leader_id.voted_for);
         let response = decide(request).await.map_err(stopped)?;
         let response = wire::vote_response_to_wire(&response, self.inner.time.local_ms(), self.inner.low_disks.is_local_low());
@@ -159,7 +163,11 @@ where
     pub async fn on_transfer_leader(&self, request: TransferLeaderRequest) -> Result<TransferLeaderResponse, PeerError> {
         self.inner.gate.started().await;
         self.inner.gate.check_lead()?;
-        let response = self.inner.raft.handle_transfer_leader(wire::transfer_from_wire(request)?).await;
+        let request = wire::transfer_from_wire::<RT>(request)?;
+        if self.is_replaying() && *request.to_node_id() == self.inner.settings.node_id {
+            return Err(PeerError::Refused("this node is replaying its log".to_owned()));
+        }
+        let response = self.inner.raft.handle_transfer_leader(request).await;
         let accepted = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         if let Err(reason) = &accepted {
             tracing::warn!(event = "leadership_not_taken", %reason, "this node declined a leadership transfer");
@@ -184,6 +192,10 @@ where
         snapshot: S::Snapshot,
     ) -> Result<SnapshotResponse, PeerError> {
         self.inner.gate.started().await;
+        // The check compares the snapshot with all that this node has committed.
+        if !self.replayed().await {
+            return Err(PeerError::Stopped("the replay of the log has stopped".to_owned()));
+        }
         self.check_snapshot(vote.unwrap_or_default(), meta, &snapshot).await?;
         let level = meta.cluster.level;
         let (vote, meta) = (wire::vote_from_wire(vote)?, wire::snapshot_meta(meta)?);

@@ -6,6 +6,7 @@ use openraft::AsyncRuntime;
 
 use super::repair;
 use crate::consensus::raft::log_store::RaftLog;
+use crate::consensus::raft::replay::Replay;
 use crate::consensus::repair::gate::Gate;
 use crate::storage::{LedgerMeta, LedgerStore, LogStore, StorageError};
 
@@ -21,6 +22,14 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     let gate = repair::begin_run::<RT, L, S>(node_id, &log, ledger, now_ms).await?;
     ensure_snapshot_covers_purged_log(&log, ledger).await?;
     Ok((log, gate))
+}
+
+/// Returns what to replay in the background. That is nothing if the node cannot vote anyway, or if
+/// openraft first has to install a snapshot.
+pub(super) fn background_replay<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S, gate: &Gate) -> Replay {
+    let (applied, committed) = (applied_end_of(&ledger.meta()), log.committed_and_last().0.map_or(0, |at| at.index + 1));
+    let is_deferred = gate.repair.is_none() && (snapshot_end(ledger)..committed).contains(&applied);
+    Replay::until(if is_deferred { committed } else { 0 })
 }
 
 /// Fails if the log was purged past the ledger. openraft would silently skip the gap.

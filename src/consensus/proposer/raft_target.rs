@@ -48,6 +48,28 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
+    /// Only a planted bug needs the ledger.
+    pub(crate) fn new(
+        raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
+        links: Arc<Links<P>>,
+        time: Arc<ClusterClock<RT>>,
+        lease: Duration,
+        _ledger: &S,
+    ) -> Self {
+        Self {
+            raft,
+            links,
+            time,
+            last_timestamp: AtomicU64::new(0),
+            lease,
+            beyond_lease: Mutex::default(),
+            #[cfg(feature = "planted-bugs")]
+            ledger: _ledger.clone(),
+            #[cfg(feature = "planted-bugs")]
+            blocks: Default::default(),
+        }
+    }
+
     /// Timestamp for the next entry. It is monotonic on this node; the ledger clamps it against the
     /// timestamps of earlier leaders.
     fn next_timestamp(&self) -> LedgerTime {

@@ -46,6 +46,7 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         max_in_snapshot_log_to_keep: u64::MAX,
         max_payload_entries: settings.append_entries_max,
         max_append_entries: Some(limits::APPEND_ENTRIES_MERGED_MAX),
+        state_machine_channel_size: Some(limits::APPLY_QUEUE_COMMITS_MAX),
         install_snapshot_timeout: millis("snapshot timeout", limits::SNAPSHOT_INSTALL_TIMEOUT)?,
         ..Config::default()
     };

@@ -3,7 +3,7 @@
 //! openraft's default `pre_vote` grants every request, so omitting it here would silently disable
 //! Pre-Vote. The simulation test `partitioned_follower_rejoins_without_an_election` guards that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendResult, TransferLeaderError, TransferLeaderRequest,
+    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderError, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::TypeConfigExt;
@@ -27,11 +27,13 @@ use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{AnyError, AsyncRuntime, LogIdOptionExt as _, OptionalSend, StorageError};
 use parking_lot::Mutex;
 
+use super::append_stream::{Heartbeats, delay_commit_notices};
 use super::first_failure::FirstFailure;
 use super::snapshot_retry::SnapshotRetry;
 use crate::consensus::api::PeerError;
 use crate::consensus::compaction::catch_up::CatchUps;
 use crate::consensus::health::cluster_clock::ClusterClock;
+use crate::consensus::health::confirmations::Confirmations;
 use crate::consensus::health::disk_space::LowDiskState;
 use crate::consensus::health::divergence::DivergenceState;
 use crate::consensus::health::draining::DrainState;
@@ -107,6 +109,7 @@ impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
             link: links.get(target, node),
             links,
             append_answer_within,
+            heartbeats: Heartbeats::new(),
             failure: self.failure.clone(),
             heard,
             logged_snapshot: None,
@@ -135,6 +138,7 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     /// Response timeout for replication. A sync on a slow disk can take many heartbeats, and
     /// resending would not help. `None` uses openraft's timeout, which is under one heartbeat.
     append_answer_within: Option<Duration>,
+    heartbeats: Heartbeats<RT>,
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
     heard: Arc<PeerHealth<RT>>,
@@ -153,6 +157,7 @@ pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) silence: FollowerSilence<RT>,
     pub(crate) catch_ups: Arc<CatchUps<RT>>,
     pub(crate) gate: Arc<Gate>,
+    pub(crate) confirmations: Arc<Confirmations>,
     match_indexes: MatchIndexes,
 }
 
@@ -166,6 +171,7 @@ impl<RT: AsyncRuntime> PeerHealth<RT> {
             divergence: Arc::default(),
             silence: FollowerSilence::default(),
             catch_ups: Arc::new(CatchUps::new()),
+            confirmations: Arc::default(),
             match_indexes: MatchIndexes::default(),
         }
     }
@@ -259,7 +265,7 @@ fn append_result<RT: AsyncRuntime>(
 impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT, P> {
     fn stream_append<'s, S>(
         &'s mut self,
-        input: S,
+        mut input: S,
         option: RPCOption,
     ) -> BoxFuture<
         's,
@@ -270,8 +276,12 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
     {
         let (target, heard) = (self.target, self.heard.clone());
         let is_heartbeat = self.append_answer_within.is_none();
+        // One for each request in flight. Each gets one response, in order.
+        let in_flight = Arc::new(Mutex::new(VecDeque::new()));
+        let sent = in_flight.clone();
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {
             let term = request.vote.leader_id.term;
+            sent.lock().push_back(heard.confirmations.now(term));
             let refuses_new_orders = heard.low_disks.rejecting_term() == Some(term);
             if is_heartbeat {
                 heard.match_indexes.record_heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
@@ -281,26 +291,35 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             raft::AppendRequest { marks, ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index) }
         };
         let gate = self.heard.gate.clone();
-        let mut requests = input.map(to_wire).boxed();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
         async move {
             // openraft sleeps for its back-off inside this stream, before the first request.
             // Connecting before polling it would skip the back-off and retry a dead peer in a tight
             // loop.
-            let Some(first) = requests.next().await else { return Ok(stream::empty().boxed()) };
+            let Some(first) = input.next().await.map(&to_wire) else { return Ok(stream::empty().boxed()) };
             gate.check_lead().map_err(withheld)?;
-            let rest = requests.take_while(move |_| std::future::ready(gate.check_lead().is_ok()));
-            let requests = stream::once(std::future::ready(first)).chain(rest).boxed();
-            let responses = self.link().append(requests, answer_within).await.map_err(rpc_error)?;
+            let link = self.link().clone();
+            let responses = if is_heartbeat {
+                self.heartbeats.send(&link, first, answer_within).await
+            } else {
+                let rest = delay_commit_notices(input).map(to_wire);
+                let rest = rest.take_while(move |_| std::future::ready(gate.check_lead().is_ok()));
+                link.append(stream::iter([first]).chain(rest).boxed(), answer_within).await
+            };
             let heard = self.heard.clone();
-            let hear = move |response: &Result<AppendResponse, LinkError>| {
-                if let Ok(response) = response {
+            let hear = move |response: Result<AppendResponse, LinkError>| {
+                if let Ok(response) = &response {
                     heard.record_response(target, response.clock_ms, response.disk_low);
                     heard.draining.record_peer(target, response.draining);
                     heard.gate.record_follower(target, response.start, response.in_repair);
                 }
+                let (result, sent) = (append_result(response), in_flight.lock().pop_front());
+                if let (Ok(Ok(_) | Err(StreamAppendError::Conflict(_))), Some(sent)) = (&result, sent) {
+                    heard.confirmations.record(target, sent);
+                }
+                result
             };
-            Ok(responses.inspect(hear).map(append_result).boxed())
+            Ok(responses.map_err(rpc_error)?.map(hear).boxed())
         }
         .boxed()
     }

@@ -7,35 +7,83 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, Stream, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use openraft::async_runtime::watch::WatchSender as _;
-use openraft::storage::{ApplyResponder, EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
+use openraft::storage::{ApplyResponder, EntryResponder, RaftLogReader, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft::{AsyncRuntime, EntryPayload, Instant, OptionalSend};
 use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
+use super::log_store::RaftLog;
+use super::replay::Replay;
 use crate::consensus::metrics::Metrics;
 use crate::consensus::types::wire;
 use crate::consensus::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::limits;
 use crate::storage::codec::corrupt;
-use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, LedgerStore, StorageError};
+use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, LedgerStore, LogStore, StorageError};
 
 pub(crate) struct StateMachine<RT: AsyncRuntime, S> {
     ledger: S,
     metrics: Arc<Metrics>,
     failure: FirstFailure,
     /// Number of applied log entries, which is the index of the next one to apply.
-    applied_end: Mutex<WatchSenderOf<TypeConfig<RT>, u64>>,
+    applied_end: Arc<Mutex<WatchSenderOf<TypeConfig<RT>, u64>>>,
+    replay: Arc<Replay>,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
     /// Also returns a watch on the index after the last applied entry.
     pub(crate) fn new(ledger: S, metrics: Arc<Metrics>, failure: FirstFailure) -> (Self, WatchReceiverOf<TypeConfig<RT>, u64>) {
         let (sender, receiver) = TypeConfig::<RT>::watch_channel(applied_end(&ledger.meta()));
-        (Self { ledger, metrics, failure, applied_end: Mutex::new(sender) }, receiver)
+        let (applied_end, replay) = (Arc::new(Mutex::new(sender)), Arc::new(Replay::until(0)));
+        (Self { ledger, metrics, failure, applied_end, replay }, receiver)
+    }
+
+    /// Leaves the entries of `replay` to the returned future, which applies them from `log`. It
+    /// stops early if someone else finishes the replay.
+    pub(crate) fn defer<L: LogStore>(
+        &mut self,
+        replay: Arc<Replay>,
+        mut log: RaftLog<L>,
+    ) -> impl Future<Output = io::Result<()>> + use<RT, S, L> {
+        self.replay = replay.clone();
+        let (ledger, metrics, failure) = (self.ledger.clone(), self.metrics.clone(), self.failure.clone());
+        let this = Self { ledger, metrics, failure, applied_end: self.applied_end.clone(), replay };
+        async move {
+            let range = applied_end(&this.ledger.meta())..this.replay.end;
+            let entries = RaftLogReader::<TypeConfig<RT>>::entries_stream(&mut log, range).await;
+            let entries = entries.take_while(|_| std::future::ready(this.replay.is_running()));
+            this.apply_all(Box::pin(entries.map_ok(|entry| (entry, None)))).await
+        }
+    }
+
+    /// Waits for the replay. If it was cut short, the ledger is not where openraft thinks it is.
+    async fn replayed(&self) -> io::Result<()> {
+        let is_complete = self.replay.completes(&self.ledger).await;
+        is_complete.then_some(()).ok_or_else(|| io::Error::other("the replay of the log has stopped"))
+    }
+
+    async fn apply_all(
+        &self,
+        entries: impl Stream<Item = io::Result<EntryResponder<TypeConfig<RT>>>> + Unpin,
+    ) -> io::Result<()> {
+        // Fused, because the look-ahead below may already have reached the end.
+        let mut entries = entries.fuse();
+        while let Some(first) = entries.next().await {
+            let mut group = Group::new();
+            group.push(first?).map_err(|error| self.failure.record(error))?;
+            // Add the entries that are ready. One that needs a disk read starts the next group.
+            while !group.is_full()
+                && let Some(Some(next)) = entries.next().now_or_never()
+            {
+                group.push(next?).map_err(|error| self.failure.record(error))?;
+            }
+            self.apply_group(group).await?;
+        }
+        Ok(())
     }
 
     fn publish_applied(&self) {
@@ -118,27 +166,21 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         Ok((meta.last_log_id, meta.last_membership))
     }
 
-    async fn apply<Strm>(&mut self, entries: Strm) -> Result<(), io::Error>
+    async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig<RT>>, io::Error>> + Unpin + OptionalSend,
     {
-        // Fused, because the look-ahead below may already have reached the end.
-        let mut entries = entries.fuse();
-        while let Some(first) = entries.next().await {
-            let mut group = Group::new();
-            group.push(first?).map_err(|error| self.failure.record(error))?;
-            // Add the entries that are ready. One that needs a disk read starts the next group.
-            while !group.is_full()
-                && let Some(Some(next)) = entries.next().now_or_never()
-            {
-                group.push(next?).map_err(|error| self.failure.record(error))?;
-            }
-            self.apply_group(group).await?;
-        }
-        Ok(())
+        // openraft passes the entries of the replay only while it starts, and no others with them.
+        let Some(first) = entries.try_next().await?.filter(|(entry, _)| entry.log_id.index >= self.replay.end) else {
+            return Ok(());
+        };
+        self.replayed().await?;
+        self.apply_all(stream::iter([Ok(first)]).chain(entries)).await
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
+        // A snapshot of any position is valid, but an early one would be due again.
+        self.replay.completes(&self.ledger).await;
         let ledger = self.ledger.clone();
         let mut building: Building<S> = async move { ledger.build_snapshot().await }.boxed();
         // The ledger captures its position on the first poll. Poll now, between two applies, rather
@@ -151,6 +193,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: S::Snapshot) -> Result<(), io::Error> {
+        self.replayed().await?;
         let started = TypeConfig::<RT>::now();
         let installed = self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
         let installed = installed.map_err(|error| self.failure.record(error))?;

@@ -1,7 +1,7 @@
 //! Lifecycle of a node process, from opening its data directory to its exit code.
 //!
 //! - Startup: lock the data directory → resolve the identity → open the log and the ledger → start
-//!   consensus → open the peer port → open the client and admin ports → ready.
+//!   consensus → open the peer port → replay the log → open the client and admin ports → ready.
 //! - Shutdown ([`stop`]): report not ready → transfer leadership → complete in-flight requests →
 //!   close the ports → stop consensus → close the stores → exit.
 //!
@@ -133,14 +133,24 @@ pub(crate) async fn run_once(
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
-    let ports = Ports::open(loaded, log, &running, secrets, features, clients).await?;
-    running.lifecycle.started();
-    if !running.node.status().initialized {
-        tracing::info!(event = "waiting_for_init", "the cluster is not initialised: run `stampede init` on one node");
-    }
-    tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
-    supervisor::notify(NotifyState::Ready);
-    let served = serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
+    let opened = tokio::select! {
+        biased;
+        opened = Ports::open(loaded, log, &running, secrets, features, clients) => opened,
+        // So can a replay.
+        _reason = requests.next(), if running.node.is_replaying() => {
+            let _in_time = tokio::time::timeout(config.node.shutdown_timeout, running.node.shutdown()).await;
+            return Ok(());
+        }
+    };
+    let served = match opened {
+        Ok(ports) => {
+            announce_ready(&running, config);
+            serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await
+        }
+        // The replay has failed, which a repair may mend.
+        Err(failure) if running.first_storage_error().is_some() => Err(failure),
+        Err(failure) => return Err(failure.into()),
+    };
     let Err(failure) = served else { return Ok(()) };
     let (repairer, error, was_stopping) =
         (running.repairer.clone(), running.first_storage_error(), running.lifecycle.is_stopping());
@@ -148,6 +158,15 @@ pub(crate) async fn run_once(
     std::mem::forget(running);
     let ended = repairer.after_failure(failure, repairs_before, error).await;
     Err(Ended { restarts: ended.restarts && !was_stopping, ..ended })
+}
+
+fn announce_ready(running: &RunningNode, config: &Config) {
+    running.lifecycle.started();
+    if !running.node.status().initialized {
+        tracing::info!(event = "waiting_for_init", "the cluster is not initialised: run `stampede init` on one node");
+    }
+    tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
+    supervisor::notify(NotifyState::Ready);
 }
 
 async fn serve_and_stop(

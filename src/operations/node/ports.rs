@@ -73,12 +73,12 @@ impl Ports {
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
 
-        let (mut peers, inside) = (JoinSet::new(), node_internals(running, loaded, log, metrics.clone()));
-        let listener = grpc(bind("peer", listen.peer).await?, Port::Peer);
-        let (node, identity) = (running.node.clone(), running.identity.clone());
-        let service = Peers::new(node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
-        let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close_peers.subscribe());
-        peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
+        let inside = node_internals(running, loaded, log, metrics.clone());
+        let peers = serve_peers(grpc(bind("peer", listen.peer).await?, Port::Peer), running, &calls, &inside, &close_peers);
+        // The node votes and appends meanwhile. All else needs its ledger as it was.
+        if !running.node.replayed().await {
+            return Err(running.fatal(&running.node.status()));
+        }
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
@@ -152,6 +152,19 @@ impl Ports {
         self.close_peers.send_replace(true);
         drain(&mut self.peers, deadline).await && outer
     }
+}
+
+fn serve_peers(
+    listener: Listener,
+    running: &RunningNode,
+    calls: &Arc<CallMetrics>,
+    inside: &Arc<NodeInternals>,
+    close: &watch::Sender<bool>,
+) -> JoinSet<Ended> {
+    let (node, identity) = (running.node.clone(), running.identity.clone());
+    let service = Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
+    let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close.subscribe());
+    JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
 }
 
 async fn start_handler(running: &RunningNode, keys: KeyRing) -> Result<Handler<ClusterNode>, Failure> {

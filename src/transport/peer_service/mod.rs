@@ -127,10 +127,10 @@ impl PeerService for Peers {
         let stopped = stopped(self.stop.clone());
         // A broken request ends the stream, because skipping it would lose its entries.
         let unread = Arc::new(Mutex::new(None));
-        let found = unread.clone();
+        let (found, node) = (unread.clone(), self.node.clone());
         let requests = incoming
             .scan((), move |(), request| {
-                let request = request.map_err(|status| *found.lock() = Some(status));
+                let request = request.inspect_err(|_| node.on_append_broken()).map_err(|status| *found.lock() = Some(status));
                 std::future::ready(request.ok())
             })
             .take_until(stopped);

@@ -370,6 +370,17 @@ impl PeerLink for GrpcPeerLink {
         self.call(request, within, |mut client, request| async move { client.digest(request).await }).await
     }
 
+    async fn refuses_connections(&self, within: Duration) -> bool {
+        for _ in 0..limits::DEAD_LEADER_PROBES {
+            match self.identify_or_fault(within).await.map_err(|fault| fault.cause) {
+                Err(Cause::Refused) => return true,
+                Err(Cause::Network) => tokio::time::sleep(within / 32).await,
+                Ok(_) | Err(_) => break,
+            }
+        }
+        false
+    }
+
     async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
         let send = |mut client: Client, request| async move {
             match client.inspect(request).await {

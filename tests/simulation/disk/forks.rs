@@ -50,6 +50,8 @@ async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
     let stored = || (cluster.ledger(holder).meta(), cluster.log(holder).durable_records().last().map(|it| it.bytes.clone()));
     isolate(cluster, holder);
     cluster.start(holder).await;
+    // This waits for the replay of its log.
+    cluster.node(holder).unwrap().0.read(Consistency::Stale, A_WHILE).await.unwrap();
     let before = stored();
     lose_calls(cluster, (!inspections).then_some("inspect"));
     cluster.network.heal_all();

@@ -131,9 +131,15 @@ where
         Ok(())
     }
 
+    /// Whether nothing holds this node's elections. A leader that still replays could not respond.
+    pub(in crate::consensus::node) fn may_campaign(&self) -> bool {
+        let awaits_init = self.inner.log.vote().as_ref().is_some_and(restored::awaits_init);
+        self.inner.gate.check_lead().is_ok() && !awaits_init && !self.inner.replay.is_running()
+    }
+
     /// Turns elections on, unless something still holds them.
-    pub(super) fn allow_elections(&self) {
-        if self.inner.gate.check_lead().is_ok() && !self.inner.log.vote().as_ref().is_some_and(restored::awaits_init) {
+    pub(in crate::consensus::node) fn allow_elections(&self) {
+        if self.may_campaign() {
             self.inner.raft.runtime_config().elect(true);
         }
     }

@@ -13,6 +13,8 @@ pub trait Repairs {
     fn inspected(&self, request: InspectRequest) -> BoxFuture<'_, Result<InspectResponse, PeerError>>;
 
     fn repairs(&self) -> RepairReport;
+
+    fn append_broke(&self);
 }
 
 impl<RT, L, S, P> Repairs for Node<RT, L, S, P>
@@ -29,5 +31,9 @@ where
 
     fn repairs(&self) -> RepairReport {
         self.repair_report()
+    }
+
+    fn append_broke(&self) {
+        self.on_append_broken();
     }
 }

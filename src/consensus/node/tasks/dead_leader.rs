@@ -1,0 +1,83 @@
+//! Early election after the death of the leader's process.
+//!
+//! A follower normally waits for the leader's lease and then for its own election timeout. But a
+//! dead process closes its connections, and its machine refuses new ones. A slow, paused or
+//! partitioned leader does neither. A follower that sees both signs gives up the lease, as in a
+//! leadership transfer, and starts a Pre-Vote. That succeeds only once a quorum has seen them too.
+//! No read relies on the lease, so a mistake could cost only an election.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use openraft::AsyncRuntime;
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::raft::TransferLeaderRequest;
+use openraft::type_config::TypeConfigExt;
+use openraft::type_config::alias::InstantOf;
+use parking_lot::Mutex;
+
+use crate::consensus::node::Node;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::types::{TypeConfig, vote};
+use crate::storage::{LedgerStore, LogStore};
+
+pub(crate) struct LeaderProbe<RT: AsyncRuntime> {
+    is_running: AtomicBool,
+    /// The term whose lease this node gave up last, and when.
+    gave_up: Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>,
+}
+
+impl<RT: AsyncRuntime> Default for LeaderProbe<RT> {
+    fn default() -> Self {
+        Self { is_running: AtomicBool::new(false), gave_up: Mutex::default() }
+    }
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Reports that an AppendEntries stream to this node has broken.
+    pub(crate) fn on_append_broken(&self) {
+        if !self.inner.leader_probe.is_running.swap(true, Ordering::AcqRel) {
+            let node = self.clone();
+            drop(TypeConfig::<RT>::spawn(async move {
+                node.replace_leader_if_dead().await;
+                node.inner.leader_probe.is_running.store(false, Ordering::Release);
+            }));
+        }
+    }
+
+    /// Whether this node hears a leader whose lease it gave up by mistake, as behind a firewall
+    /// that rejected connections for a while. openraft does not renew that lease within the term.
+    pub(in crate::consensus::node) fn hears_leader_again(&self) -> bool {
+        let Some((term, at)) = *self.inner.leader_probe.gave_up.lock() else { return false };
+        let (settings, now) = (&self.inner.settings, TypeConfig::<RT>::now());
+        // The response to a dead leader's last append may follow the probe.
+        let is_renewal = |heard| heard > at + settings.heartbeat && now <= heard + settings.election_timeout_max;
+        self.inner.log.term() == term && self.inner.leader_contact.last().is_some_and(is_renewal)
+    }
+
+    async fn replace_leader_if_dead(&self) -> Option<()> {
+        let (raft, leadership, heartbeat) = (&self.inner.raft, self.leadership(), self.inner.settings.heartbeat);
+        let (leader, term) = leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
+        let link = self.inner.links.get(leader, &leadership.member(leader)?);
+        link.refuses_connections(heartbeat).await.then_some(())?;
+        tracing::info!(event = "leader_down", leader, term, "the leader refuses connections: not waiting for its lease");
+        *self.inner.leader_probe.gave_up.lock() = Some((term, TypeConfig::<RT>::now()));
+        // A transfer to another node only ends the lease, and only that of this vote.
+        raft.handle_transfer_leader(TransferLeaderRequest::new(vote(term, leader, true), leader, None)).await.ok()?.ok()?;
+
+        // The voters campaign in turn, so that they do not split the vote.
+        let membership = raft.server_metrics().borrow_watched().membership_config.clone();
+        let rank = membership.voter_ids().filter(|voter| *voter != leader).position(|voter| leadership.is_me(voter))?;
+        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(rank).ok()? + 1)).await;
+        if leadership.current() == Some((leader, term)) && self.may_campaign() && !self.inner.draining.is_local_draining() {
+            raft.trigger().elect(true).await.ok()?;
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,4 @@
+//! Changes of the leader, planned and unplanned.
+
+mod failover;
+mod transfer;
