@@ -73,6 +73,8 @@ pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
 pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Gives a false-positive rate of about 1 %, each of which costs a block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
+/// Commands in one apply from which their records are read from the database together.
+pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
 /// Empty key ranges remembered for each table: one for each source of time-ordered ids.
 pub const EMPTY_RANGES_MAX: usize = 8;
 /// Look-ups of new keys for each further range that is sought. A seek costs about ten look-ups, and

@@ -37,7 +37,12 @@ pub(super) fn write_entry(
             buffer.delete(key);
         } else {
             digest.add(key, value);
-            buffer.put(key, value);
+            // Most quotas of accounts are removed again before the flush.
+            if edit.before.is_none() && matches!(edit.after.in_ledger().1, Change::Quota(_)) {
+                buffer.insert(key, value);
+            } else {
+                buffer.put(key, value);
+            }
         }
         if let Some(Change::Refund(before)) = &edit.before {
             refunds_due.remove(before);

@@ -222,6 +222,8 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = table_options(true);
+    // So that a cache miss reads one small block of a large file's filter.
+    table.set_partition_filters(true);
     table.set_block_cache(&Cache::new_lru_cache(cache_bytes));
     // Charged to the block cache, so that its size bounds them too.
     table.set_cache_index_and_filter_blocks(true);
@@ -230,7 +232,7 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options
 }
 
-/// Options for a file that a flush writes.
+/// Options for a file that a flush writes. Its filter is in one piece, which is quicker to probe.
 pub(super) fn file_options(has_filter: bool) -> &'static Options {
     static OPTIONS: LazyLock<[Options; 2]> = LazyLock::new(|| {
         [false, true].map(|has_filter| {
@@ -243,14 +245,13 @@ pub(super) fn file_options(has_filter: bool) -> &'static Options {
     &OPTIONS[usize::from(has_filter)]
 }
 
-/// Indexes and filters are partitioned, so that a cache miss reads one small block of them.
+/// Indexes are partitioned, so that a cache miss reads one small block of them.
 fn table_options(has_filter: bool) -> BlockBasedOptions {
     let mut table = BlockBasedOptions::default();
     table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
     table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     if has_filter {
         table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
-        table.set_partition_filters(true);
     }
     table
 }

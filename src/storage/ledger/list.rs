@@ -101,7 +101,7 @@ impl RocksView {
         size: usize,
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
-        let payments = self.oldest_payments(order, limits::LIST_RECORDS_EXAMINED_MAX)?;
+        let payments = self.oldest_payments(order, self.order(order)?.as_ref(), limits::LIST_RECORDS_EXAMINED_MAX)?;
         if payments.len() == limits::LIST_RECORDS_EXAMINED_MAX {
             return self.payments_page(
                 from,

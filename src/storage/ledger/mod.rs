@@ -22,14 +22,12 @@
 //! (`write_behind`), and those that a crash loses are replayed from the Raft log.
 
 mod buffer;
-mod empty_ranges;
 mod entry_writer;
 mod flush;
 mod generation;
 mod history;
 mod indexes;
 mod list;
-mod merge;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;
 mod recovery;

@@ -70,6 +70,12 @@ impl Layers {
     pub(super) fn generation(&self) -> &Arc<Generation> {
         self.flushed.borrow_owner()
     }
+
+    /// Returns the value of each key in the database alone.
+    pub(super) fn find_all_flushed(&self, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
+        let values = self.flushed.borrow_dependent().multi_get_opt(keys, read_options());
+        values.into_iter().collect::<Result<_, _>>().map_err(rocks("read the ledger"))
+    }
 }
 
 impl ReadSource for Layers {

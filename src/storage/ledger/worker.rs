@@ -23,6 +23,7 @@ use super::planted_losses;
 use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::write_behind::WriteBehind;
+use super::write_behind::prefetch::prefetch;
 use super::writer_view::WriterView;
 use super::{Generation, RecentDigests, RefundsDue};
 use crate::domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
@@ -210,6 +211,7 @@ impl Worker {
         let passed = before.watermarks();
         let mut digests = Vec::with_capacity(entries.len());
         let mut replies = Vec::with_capacity(entries.len());
+        prefetch(&self.store, entries)?;
         for entry in entries {
             check_contiguous(&self.meta, entry)?;
             let base = WriterView { records: Records::real(&self.store), passed: Some(&passed) };
@@ -219,6 +221,7 @@ impl Worker {
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
+        self.store.drop_cache();
         // A starting node reads these before it replays its log, so they must be on disk.
         let must_be_on_disk = self.meta.membership != before.meta.membership || self.meta.cluster != before.meta.cluster;
         if must_be_on_disk || self.store.is_full() {

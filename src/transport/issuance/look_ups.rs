@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::{Issuance, receipts};
 use crate::domain::ledger::payment_ids;
 use crate::domain::payment::status::RefundContext;
+use crate::domain::recovery::LostSale;
 use crate::domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
 use crate::limits;
 use crate::proto::v1;
@@ -26,14 +27,20 @@ impl<N: LedgerNode> Issuance<N> {
         // A caller that may see an order may see its payments, as in `visible_payment`.
         let look_up = move |view: &N::View| {
             let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
-            let payments = N::indexed(view).map(|view| view.payments_of_order(id, limits::ORDER_PAYMENTS_SHOWN_MAX));
+            let payments =
+                N::indexed(view).map(|view| view.payments_naming(id, Some(&order), limits::ORDER_PAYMENTS_SHOWN_MAX));
+            let payments = payments.transpose()?.unwrap_or_default();
+            let paid = payments.payments.iter().find(|(it, _)| order.issue().is_some_and(|issue| issue.place == it.recorded));
+            let sale = match paid {
+                Some((payment, _)) => LostSale::of(&order, Some(payment)),
+                None => receipts::sale_of(view, &order)?,
+            };
             // A receipt would bring back stamps that are void.
-            let sale = receipts::sale_of(view, &order)?.filter(|_| order.valid_stamps() == order.quantity.get());
+            let sale = sale.filter(|_| order.valid_stamps() == order.quantity.get());
             let totals = view.totals()?;
             let (recovery, context) = (&totals.recovery, wire::refund_context(&totals));
             let series = if recovery.has_begun() { view.series(order.series)? } else { None };
             let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
-            let payments = payments.transpose()?.unwrap_or_default();
             let shown: Vec<_> = payments.payments.iter().map(|it| with_refund(it, &context, rights.caller())).collect();
             Ok(Some((order, (shown, payments.has_more), sale, unconfirmed)))
         };

@@ -35,17 +35,32 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn payments_of_order(&self, id: OrderId, limit: usize) -> Result<OrderPayments, StorageError> {
-        let mut payments = self.oldest_payments(id, limit.saturating_add(1))?;
+        self.payments_naming(id, self.order(id)?.as_ref(), limit)
+    }
+
+    /// Like [`Self::payments_of_order`], for a caller that has read the order.
+    pub(crate) fn payments_naming(
+        &self,
+        id: OrderId,
+        order: Option<&Order>,
+        limit: usize,
+    ) -> Result<OrderPayments, StorageError> {
+        let mut payments = self.oldest_payments(id, order, limit.saturating_add(1))?;
         let has_more = payments.len() > limit;
         payments.truncate(limit);
         let with_refund = |payment: Payment| self.refund(&payment.name).map(|refund| (payment, refund));
         Ok(OrderPayments { payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?, has_more })
     }
 
-    pub(in crate::storage::ledger) fn oldest_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
+    pub(in crate::storage::ledger) fn oldest_payments(
+        &self,
+        id: OrderId,
+        order: Option<&Order>,
+        limit: usize,
+    ) -> Result<Vec<Payment>, StorageError> {
         let has_unapplied = self.records().read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some();
         let mut found = if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
-        if let Some(issue) = self.order(id)?.as_ref().and_then(Order::issue) {
+        if let Some(issue) = order.and_then(Order::issue) {
             // After a correction, the name is free or belongs to a later payment.
             found.extend(self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place));
         }

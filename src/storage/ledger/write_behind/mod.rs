@@ -4,24 +4,32 @@
 //! flushes it. There is one flush at a time, so the writer waits if it fills the next buffer first.
 //! Nothing else writes to the database.
 
+mod empty_ranges;
+mod merge;
+pub(super) mod prefetch;
+
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Instant;
 
+use hashbrown::HashMap;
 use rocksdb::{DBRawIterator, ReadOptions};
 
+use self::empty_ranges::EmptyRanges;
+use self::merge::merge_small_files;
 use super::buffer::{BufferView, WriteBuffer};
-use super::empty_ranges::EmptyRanges;
 use super::flush::flush;
 use super::generation::Generation;
 use super::indexes::rebuild;
-use super::merge::merge_small_files;
 use super::source::{Layers, ReadSource};
 use crate::limits;
 use crate::storage::codec::encode_meta;
 use crate::storage::files::io;
 use crate::storage::{LedgerMeta, StorageError, keys};
+
+/// Keys with their values in the database, if they have any.
+type Cache = HashMap<Vec<u8>, Option<Vec<u8>>>;
 
 pub(super) struct WriteBehind {
     layers: Layers,
@@ -29,6 +37,8 @@ pub(super) struct WriteBehind {
     spare: Option<Arc<WriteBuffer>>,
     buffer_created_at: Instant,
     empty: RefCell<EmptyRanges>,
+    /// What the current apply has read from the database, which does not change meanwhile.
+    cache: RefCell<Option<Cache>>,
     /// While set, a look-up that needs the database fails instead.
     pub(super) is_memory_only: Cell<bool>,
     flushing: Option<JoinHandle<Result<(), StorageError>>>,
@@ -50,6 +60,7 @@ impl WriteBehind {
             spare: None,
             buffer_created_at: Instant::now(),
             empty: RefCell::default(),
+            cache: RefCell::default(),
             is_memory_only: Cell::new(false),
             flushing: None,
             merging: None,
@@ -71,6 +82,31 @@ impl WriteBehind {
 
     pub(super) fn is_overdue(&self) -> bool {
         self.buffer().size_bytes() > 0 && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
+    }
+
+    fn start_cache(&self) {
+        self.cache.replace(Some(Cache::default()));
+    }
+
+    /// Call it at the end of an apply.
+    pub(super) fn drop_cache(&self) {
+        self.cache.take();
+    }
+
+    /// Reads those of `keys` that need the database, in one call.
+    fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
+        let (mut empty, mut cache) = (self.empty.borrow_mut(), self.cache.borrow_mut());
+        keys.retain(|key| !empty.contains(key) && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none()));
+        let values = self.layers.find_all_flushed(&keys)?;
+        let cache = cache.as_mut().expect("an apply has started the cache");
+        cache.reserve(keys.len());
+        for (key, value) in keys.into_iter().zip(values) {
+            if value.is_none() && !empty.contains(&key) {
+                empty.note_absent(&self.layers, &key)?;
+            }
+            cache.insert(key, value);
+        }
+        Ok(())
     }
 
     /// The current state, which later writes do not change.
@@ -115,6 +151,7 @@ impl WriteBehind {
         self.spare = self.layers.buffers.pop().map(|flushed| flushed.buffer);
         self.layers = Layers::new(self.layers.buffers[0].clone(), &generation);
         self.empty.take();
+        self.drop_cache();
         // Under load, buffers fill up, and merging can wait.
         let is_busy =
             self.spare.as_ref().is_some_and(|flushed| flushed.size_bytes() >= generation.memory.ledger_buffer_bytes());
@@ -141,16 +178,24 @@ impl ReadSource for WriteBehind {
     }
 
     fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
-        let mut empty = self.empty.borrow_mut();
+        let (mut empty, mut cache) = (self.empty.borrow_mut(), self.cache.borrow_mut());
+        if let Some(cached) = cache.as_ref().and_then(|cache| cache.get(key)) {
+            return Ok(cached.as_deref().map(read));
+        }
         if empty.contains(key) {
             return Ok(None);
         }
         if self.is_memory_only.get() {
             return Err(io("read the ledger")("the record is not in memory"));
         }
-        let found = self.layers.find_flushed(key, read)?;
-        if found.is_none() {
+        let value = self.layers.find_flushed(key, <[u8]>::to_vec)?;
+        if value.is_none() {
             empty.note_absent(&self.layers, key)?;
+        }
+        let found = value.as_deref().map(read);
+        // The digest and the indexes read a changed record again.
+        if let Some(cache) = cache.as_mut() {
+            cache.insert(key.to_vec(), value);
         }
         Ok(found)
     }

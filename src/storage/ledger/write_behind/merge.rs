@@ -38,10 +38,10 @@ fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::buffer::WriteBuffer;
-    use super::super::flush::flush;
-    use super::super::generation::Generation;
     use super::*;
+    use crate::storage::ledger::buffer::WriteBuffer;
+    use crate::storage::ledger::flush::flush;
+    use crate::storage::ledger::generation::Generation;
     use crate::storage::{MemoryBudget, keys};
 
     #[test]

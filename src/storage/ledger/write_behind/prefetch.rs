@@ -1,0 +1,59 @@
+//! Prefetch of the records that sales and stampings are about to read.
+//!
+//! Accounts and payment ids are random, so each look-up probes the Bloom filters of several files.
+//! RocksDB does that much faster for many keys at once. A key that is missing here is only read
+//! later.
+
+use super::WriteBehind;
+use crate::domain::portal::QuotaHolder;
+use crate::domain::stamping::{DocumentRef, StampSource};
+use crate::domain::{AccountId, Command, DrillId};
+use crate::limits;
+use crate::storage::ledger::source::Records;
+use crate::storage::ledger::view;
+use crate::storage::{CommittedEntry, EntryBody, StorageError, keys};
+
+fn quota_of(account: AccountId) -> Vec<u8> {
+    keys::quota(&QuotaHolder::Account(account))
+}
+
+/// Starts the store's read cache, with the keys of the entries' commands.
+pub(in crate::storage::ledger) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Result<(), StorageError> {
+    let batches =
+        entries.iter().filter_map(|entry| if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None });
+    let commands: Vec<(Option<DrillId>, &Command)> =
+        batches.flat_map(|batch| &batch.commands).map(Command::in_ledger).collect();
+    store.start_cache();
+    if commands.len() < limits::PREFETCH_COMMANDS_MIN {
+        return Ok(());
+    }
+    let (mut wanted, mut paid) = (Vec::with_capacity(3 * commands.len()), Vec::new());
+    for (drill, command) in commands {
+        let mut want = |key| wanted.push(keys::in_ledger(drill, key));
+        match (command.action(), command.action().as_stamp()) {
+            (Command::PlaceOrder { order, account, .. }, _) => {
+                want(keys::order(*order));
+                want(quota_of(account.clone()));
+            }
+            (Command::RecordPayment { payment, order, .. } | Command::RecordDetailedPayment { payment, order, .. }, _) => {
+                [keys::payment(payment), keys::alias(payment), keys::order(*order)].into_iter().for_each(want);
+                paid.push((drill, *order));
+            }
+            (_, Some((StampSource::Account(account), document, reference))) => {
+                want(keys::unused_order(&account, None));
+                want(keys::account_stamping(&account, reference.map_or(document, DocumentRef::index_key), None));
+            }
+            _ => {}
+        }
+    }
+    store.read_into_cache(std::mem::take(&mut wanted))?;
+    // Only its order names a payment's account.
+    for (drill, order) in paid {
+        if let Some(order) = view::order(&Records { source: store, drill }, order)? {
+            wanted.extend(
+                [keys::unused_order(&order.account, None), quota_of(order.account)].map(|key| keys::in_ledger(drill, key)),
+            );
+        }
+    }
+    store.read_into_cache(wanted)
+}
