@@ -22,6 +22,7 @@
 //! (`write_behind`), and those that a crash loses are replayed from the Raft log.
 
 mod buffer;
+mod empty_ranges;
 mod entry_writer;
 mod flush;
 mod generation;
@@ -30,6 +31,7 @@ mod indexes;
 mod list;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;
+mod prefetch;
 mod recovery;
 mod refunds_due;
 mod scan;

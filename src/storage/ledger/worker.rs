@@ -20,10 +20,10 @@ use super::entry_writer::write_entry;
 use super::indexes::{read_for_sale, rebuild};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
+use super::prefetch::prefetch;
 use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::write_behind::WriteBehind;
-use super::write_behind::prefetch::prefetch;
 use super::writer_view::WriterView;
 use super::{Generation, RecentDigests, RefundsDue};
 use crate::domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};

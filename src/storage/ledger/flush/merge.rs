@@ -7,7 +7,7 @@ use crate::limits;
 
 /// Merges one run of small neighbours, if there are more than `files_max` files. Blocks. As with
 /// any compaction, a failure changes nothing and is reported to the next flush.
-pub(super) fn merge_small_files(db: &DB, files_max: usize) {
+pub(in crate::storage::ledger) fn merge_small_files(db: &DB, files_max: usize) {
     let Some(mut files) = db.live_files().ok().filter(|files| files.len() > files_max) else { return };
     let last_level = files.iter().map(|file| file.level).max();
     files.retain(|file| Some(file.level) == last_level);

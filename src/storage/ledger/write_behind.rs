@@ -4,10 +4,6 @@
 //! flushes it. There is one flush at a time, so the writer waits if it fills the next buffer first.
 //! Nothing else writes to the database.
 
-mod empty_ranges;
-mod merge;
-pub(super) mod prefetch;
-
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -16,10 +12,10 @@ use std::time::Instant;
 use hashbrown::HashMap;
 use rocksdb::{DBRawIterator, ReadOptions};
 
-use self::empty_ranges::EmptyRanges;
-use self::merge::merge_small_files;
 use super::buffer::{BufferView, WriteBuffer};
+use super::empty_ranges::EmptyRanges;
 use super::flush::flush;
+use super::flush::merge::merge_small_files;
 use super::generation::Generation;
 use super::indexes::rebuild;
 use super::source::{Layers, ReadSource};
@@ -84,7 +80,8 @@ impl WriteBehind {
         self.buffer().size_bytes() > 0 && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
     }
 
-    fn start_cache(&self) {
+    /// Call it at the start of an apply.
+    pub(super) fn start_cache(&self) {
         self.cache.replace(Some(Cache::default()));
     }
 
@@ -94,7 +91,7 @@ impl WriteBehind {
     }
 
     /// Reads those of `keys` that need the database, in one call.
-    fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
+    pub(super) fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
         let (mut empty, mut cache) = (self.empty.borrow_mut(), self.cache.borrow_mut());
         keys.retain(|key| !empty.contains(key) && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none()));
         let values = self.layers.find_all_flushed(&keys)?;

@@ -4,13 +4,13 @@
 //! RocksDB does that much faster for many keys at once. A key that is missing here is only read
 //! later.
 
-use super::WriteBehind;
+use super::source::Records;
+use super::view;
+use super::write_behind::WriteBehind;
 use crate::domain::portal::QuotaHolder;
 use crate::domain::stamping::{DocumentRef, StampSource};
 use crate::domain::{AccountId, Command, DrillId};
 use crate::limits;
-use crate::storage::ledger::source::Records;
-use crate::storage::ledger::view;
 use crate::storage::{CommittedEntry, EntryBody, StorageError, keys};
 
 fn quota_of(account: AccountId) -> Vec<u8> {
@@ -18,7 +18,7 @@ fn quota_of(account: AccountId) -> Vec<u8> {
 }
 
 /// Starts the store's read cache, with the keys of the entries' commands.
-pub(in crate::storage::ledger) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Result<(), StorageError> {
+pub(super) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Result<(), StorageError> {
     let batches =
         entries.iter().filter_map(|entry| if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None });
     let commands: Vec<(Option<DrillId>, &Command)> =

@@ -5,6 +5,8 @@
 //! file that overlaps no stored key goes straight to the last level, where compaction leaves it
 //! alone. That is always so for the audit trail.
 
+pub(super) mod merge;
+
 use std::fs::{self, File};
 use std::io::{BufReader, ErrorKind};
 use std::ops::RangeInclusive;

@@ -6,11 +6,11 @@
 
 use std::ops::Range;
 
+use super::source::{ReadSource, range_options};
 use crate::limits;
 use crate::storage::StorageError;
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, TABLE_COUNT, Table};
-use crate::storage::ledger::source::{ReadSource, range_options};
 
 /// Valid for one state of the database.
 #[derive(Default)]
