@@ -147,7 +147,7 @@ pub(crate) async fn run_once(
             announce_ready(&running, config);
             serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await
         }
-        // The replay has failed, which a repair may mend.
+        // The replay has failed, and the node may repair itself.
         Err(failure) if running.first_storage_error().is_some() => Err(failure),
         Err(failure) => return Err(failure.into()),
     };
