@@ -40,7 +40,7 @@ impl RocksView {
     }
 
     /// Like [`Self::orders_page`], for one account. It reads no other account's orders, unless
-    /// this one has more than [`limits::LIST_IDS_SORTED_MAX`].
+    /// this one has more than 200,000.
     ///
     /// # Errors
     /// A record could not be read.
