@@ -138,8 +138,8 @@ pub(crate) async fn run_once(
         opened = Ports::open(loaded, log, &running, secrets, features, clients) => opened,
         // So can a replay.
         _reason = requests.next(), if running.node.is_replaying() => {
-            let _in_time = tokio::time::timeout(config.node.shutdown_timeout, running.node.shutdown()).await;
-            return Ok(());
+            let within = config.node.shutdown_timeout;
+            return tokio::time::timeout(within, running.node.shutdown()).await.map_err(|_| not_stopped(within).into());
         }
     };
     let served = match opened {
@@ -158,6 +158,11 @@ pub(crate) async fn run_once(
     std::mem::forget(running);
     let ended = repairer.after_failure(failure, repairs_before, error).await;
     Err(Ended { restarts: ended.restarts && !was_stopping, ..ended })
+}
+
+fn not_stopped(within: Duration) -> Failure {
+    let message = format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
+    Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk")
 }
 
 fn announce_ready(running: &RunningNode, config: &Config) {
@@ -360,9 +365,7 @@ impl RunningNode {
             return Err(self.fatal(&after));
         }
         if !is_down {
-            let message =
-                format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
-            return Err(Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk"));
+            return Err(not_stopped(within));
         }
         let late = |_| {
             let message =
