@@ -373,6 +373,8 @@ fn invalid_bulk_loads_and_repeats_are_rejected() {
         let error = error_of(&text.replace(from, to));
         assert!(error.contains(expected), "{error}");
     }
+    let (_, text) = Scenario::load("smoke").unwrap();
+    assert!(error_of(&text.replace("[calls]", "[calls]\nstamp_bulk = true")).contains("needs [traffic.bulk]"));
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! The bulk load: a fixed number of orders, placed and paid as fast as the cluster takes them.
 //!
-//! It is closed-loop. Each sender places a batch of orders, then records their payments, and
-//! retries every command with the same id and body until its outcome is known. The history and the
-//! provider's books get the same records as for any buyer, so every check applies.
+//! It is closed-loop. Each sender places a batch of orders, records their payments and, with
+//! `calls.stamp_bulk`, stamps their documents. It retries every command with the same id and body
+//! until its outcome is known. The history and the provider's books get the same records as for any
+//! buyer, so every check applies.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,12 +12,13 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use futures_util::future::try_join_all;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use sha2::{Digest, Sha256};
 
 use super::Workload;
 use super::charge::payment_name;
 use super::retry::{Backoff, is_known};
 use crate::client::{BatchCall, CallResult, Gateway};
-use crate::history::{HistoryClosed, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::history::{HistoryClosed, OrderId, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
 use crate::scenario::{Bulk, Scenario};
 
 /// Keeps the random streams of batches apart from those of buyers.
@@ -109,12 +111,34 @@ impl BulkLoad {
         for charge in payments.iter().filter_map(|payment| booking(payment, at_ns, ProviderStep::ChargeAccepted)) {
             recorder.record(charge)?;
         }
-        self.until_known(session, payments, |_, outcome| {
-            if matches!(outcome, Outcome::Written(it) if it.answer.payment_outcome() == Some(PaymentOutcome::Applied)) {
+        let mut issued = Vec::with_capacity(payments.len());
+        self.until_known(session, payments, |request, outcome| {
+            if let (&Request::RecordPayment { order, amount_idr, .. }, Outcome::Written(written)) = (request, outcome)
+                && written.answer.payment_outcome() == Some(PaymentOutcome::Applied)
+            {
                 gauges.issued.fetch_add(1, Ordering::Relaxed);
+                issued.push((order, amount_idr / face_value_idr));
             }
         })
-        .await
+        .await?;
+        if self.scenario.calls.is_some_and(|calls| calls.stamp_bulk) {
+            self.stamp(session, &issued).await?;
+        }
+        Ok(())
+    }
+
+    /// Puts every stamp on a document of its own. `issued` has each order with its quantity.
+    async fn stamp(&self, session: u32, issued: &[(OrderId, i64)]) -> Result<(), HistoryClosed> {
+        let stamping = |order: OrderId, nth: i64| {
+            let document = Sha256::new().chain_update(order).chain_update(nth.to_be_bytes()).finalize().into();
+            Request::StampDocument { order, document }
+        };
+        let stampings: Vec<_> =
+            issued.iter().flat_map(|&(order, quantity)| (0..quantity).map(move |nth| stamping(order, nth))).collect();
+        for batch in stampings.chunks(self.bulk.batch as usize) {
+            self.until_known(session, batch.to_vec(), |_, _| {}).await?;
+        }
+        Ok(())
     }
 
     /// Sends the requests without a known outcome to each node in turn, until none is left.

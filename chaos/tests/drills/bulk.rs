@@ -8,8 +8,8 @@ use stampede_chaos::scenario::{Scenario, Span};
 
 use crate::support::{TOOL, exclusive, node_program};
 
-/// Returns the verdict, and what the tool printed.
-fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
+/// Appends `tables` to the scenario. Returns the verdict, and what the tool printed.
+fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
     let _machine = exclusive();
     node_program();
     let (mut scenario, _) = Scenario::load("casn2024-full").unwrap();
@@ -23,7 +23,7 @@ fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
     change(&mut scenario);
 
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap()).unwrap();
+    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap() + tables).unwrap();
     let arguments = ["run", "small.toml", "--seed", "1", "--out", "run"];
     let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
     let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
@@ -32,20 +32,24 @@ fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
 }
 
 #[test]
-fn every_order_is_issued_once_and_the_kills_end_with_the_last() {
-    let (verdict, printed) = drill(2_003, |_| {});
+fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
+    let (verdict, printed) = drill(2_003, "[calls]\nstamp_bulk = true", |scenario| {
+        (scenario.traffic.stamps_per_order_min, scenario.traffic.stamps_per_order_max) = (2, 2);
+    });
     assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{printed}");
     assert!(verdict.narrowed.is_empty() && verdict.leader_kills > 0, "{printed}");
     assert!(verdict.calls.unknown + verdict.calls.not_done > 0, "{printed}");
     let bulk = verdict.bulk.unwrap();
     assert_eq!(bulk.issued, 2_003);
+    // An order, a payment and two stampings.
+    assert!(verdict.calls.written >= 4 * bulk.issued, "{printed}");
     assert!(verdict.fault_times.len() as u64 <= bulk.took_ms / 10_000 + 1, "{printed}");
     assert!(printed.contains(&format!("bulk    {bulk}")), "{printed}");
 }
 
 #[test]
 fn load_that_outlasts_the_fault_phase_is_inconclusive() {
-    let (verdict, printed) = drill(3_963_832, |scenario| {
+    let (verdict, printed) = drill(3_963_832, "", |scenario| {
         scenario.phases.faults = Span::from_millis(1_000);
         scenario.faults.at.truncate(1);
         scenario.cluster.tls = true;

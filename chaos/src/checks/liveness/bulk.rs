@@ -14,7 +14,7 @@ use crate::history::{OrderId, Outcome, Request, WriteAnswer, Written};
 use crate::util::hash::Set;
 use crate::util::stats::{MS, float, grouped};
 
-/// The acknowledged issues in the series of the bulk load.
+/// The acknowledged issues in the bulk load's series, and the time of its last issue or stamping.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct BulkIssues {
     orders: u64,
@@ -26,15 +26,18 @@ impl BulkIssues {
         let Some(bulk) = &case.evidence.facts.bulk else { return Self::default() };
         let (mut orders, mut last_ns) = (Set::<OrderId>::default(), 0);
         for op in &case.lot.ops {
-            if let Request::RecordPayment { order, .. } = op.invoke.request
-                && let Some(known) = op.known()
-                && let Outcome::Written(Written { answer, .. }) = &known.outcome
-                && let WriteAnswer::Recorded { serials: Some(serials), .. } = answer
-                && serials.series == bulk.series.as_bytes()
-            {
-                orders.insert(order);
-                last_ns = known.at_ns.max(last_ns);
+            let Some(known) = op.known() else { continue };
+            let Outcome::Written(Written { answer, .. }) = &known.outcome else { continue };
+            match (&op.invoke.request, answer) {
+                (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. })
+                    if serials.series == bulk.series.as_bytes() =>
+                {
+                    orders.insert(*order);
+                }
+                (_, WriteAnswer::Stamped { series, .. }) if series == bulk.series.as_bytes() => {}
+                _ => continue,
             }
+            last_ns = known.at_ns.max(last_ns);
         }
         Self { orders: orders.len() as u64, last_ns }
     }

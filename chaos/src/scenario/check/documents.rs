@@ -8,7 +8,10 @@ use crate::scenario::{BackEnd, FaultEffect, FaultKind, Scenario, Share};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };
-    check_range("calls.account_buyers", calls.account_buyers.per_second(), 1, limits::ACCOUNT_BUYERS_PER_S_MAX)?;
+    if let Some(buyers) = calls.account_buyers {
+        check_range("calls.account_buyers", buyers.per_second(), 1, limits::ACCOUNT_BUYERS_PER_S_MAX)?;
+    }
+    ensure!(!calls.stamp_bulk || scenario.traffic.bulk.is_some(), "calls.stamp_bulk needs [traffic.bulk]");
     let conflicts = [
         (scenario.documents.is_some(), "documents"),
         (scenario.portals.is_some(), "portals"),

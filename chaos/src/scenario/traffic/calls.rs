@@ -8,7 +8,11 @@ use crate::scenario::Rate;
 #[serde(deny_unknown_fields)]
 pub(crate) struct Calls {
     /// Further buyers, who stamp from their accounts and use every read. They arrive steadily.
-    pub(crate) account_buyers: Rate,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) account_buyers: Option<Rate>,
+    /// The bulk load puts each of its stamps on a document.
+    #[serde(default)]
+    pub(crate) stamp_bulk: bool,
     /// Nodes get a second serial key when they restart, and the operator rotates to it after the heal.
     #[serde(default)]
     pub(crate) rotate_serial_key: bool,

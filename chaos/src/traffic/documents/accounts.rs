@@ -30,10 +30,10 @@ const QUANTITIES: [u32; 2] = [3, 1];
 
 /// Starts the account buyers on schedule, from now. They count among those of the traffic.
 pub(crate) async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
-    let Some(calls) = scenario.calls else { return };
+    let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
     let start = Instant::now();
     for nth in 0.. {
-        let after = Duration::from_secs(nth.into()) / calls.account_buyers.per_second();
+        let after = Duration::from_secs(nth.into()) / rate.per_second();
         if after >= scenario.traffic_length() {
             return;
         }

@@ -78,7 +78,7 @@ impl Prefill {
         if let Some(policy) = &scenario.traffic.policy {
             operator::set_policy(market, policy).await?;
         }
-        let accounts = if scenario.calls.is_some() { limits::OLD_ACCOUNT_BUYERS } else { 0 };
+        let accounts = scenario.calls.and_then(|calls| calls.account_buyers).map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
         let with_account = |nth| Box::pin(AccountBuyer::new(market, scenario, (self.seed, self.epoch_ms), nth).run());
         stream::iter(0..accounts).map(with_account).buffer_unordered(limits::PREFILL_BUYERS).try_collect::<()>().await?;
         let buyers = stream::iter(0..scenario.traffic.prefill.min(limits::OLD_BUYERS_MAX));
