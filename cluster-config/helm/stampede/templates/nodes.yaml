@@ -88,12 +88,13 @@ spec:
             - {name: webhook, containerPort: 7702}
             - {name: admin, containerPort: 7703}
             - {name: metrics, containerPort: 9464}
-          # Ten minutes, because a node replays its write-ahead logs before it opens a port.
+          # A day: a node replays its log, and may build its indexes, before it opens this port. A
+          # restart would only make it start over.
           startupProbe:
             httpGet: {path: /startupz, port: metrics, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 300
+            failureThreshold: 43200
           livenessProbe:
             httpGet: {path: /livez, port: metrics, scheme: HTTPS}
             periodSeconds: 10
