@@ -77,8 +77,9 @@ fn without_conditions(s3: &Server) -> Variables {
 }
 
 #[test]
-fn one_of_many_conditional_writes_at_once_succeeds() {
-    const WRITERS: usize = 8;
+fn one_of_several_conditional_writes_at_once_succeeds() {
+    // SeaweedFS serves the losers one by one, with exponential backoff, so more would take minutes.
+    const WRITERS: usize = 3;
     let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
     let create = |key: usize, content: usize, barrier: &Barrier| {
         let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
