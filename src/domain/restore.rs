@@ -15,7 +15,7 @@ use super::series::{KeyCheck, SerialGap, Series, SeriesTerms};
 use super::stamping::StampSource;
 use super::totals::Totals;
 
-/// What the surviving records after the restore point show of the lost history.
+/// What the surviving records after the recovery point show of the lost history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Discarded {
     /// Payments that they recorded.

@@ -62,7 +62,7 @@ pub(super) enum BackupCommand {
     /// Make the first data directory of a new cluster from a backup and the archived records
     ///
     /// Run it for one node, with that node's configuration. Then start all members, and run
-    /// `stampede init` on that node. Writes after the restore point are lost, so every series is
+    /// `stampede init` on that node. Writes after the recovery point are lost, so every series is
     /// sealed unless it has a serial lease or a --floor. The target is marked, which halts the old
     /// cluster: to practise, add --rehearsal. If the command is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]

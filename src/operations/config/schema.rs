@@ -173,7 +173,7 @@ sections! {
         /// ms). It sets the next three keys, unless they are set themselves; their defaults are
         /// `local`.
         /// If wrong: if too short, leaders keep changing or none is elected, and `stampede status`
-        /// names the profile that fits. If too long, writes pause for longer when a leader dies.
+        /// names the profile that fits. If too long, writes pause for longer when a leader hangs.
         profile: Profile = Kind::Choice { default: "local", among: PROFILES };
         /// Interval between the heartbeats of an idle leader.
         /// If wrong: a heartbeat times out after three quarters of this interval. If the round trip
@@ -183,10 +183,10 @@ sections! {
         /// nothing from the leader for a random time between this and `election_timeout_max`.
         /// If wrong: if too short, every pause of a machine or of the network causes an election.
         election_timeout_min: Duration = millis(100, 5, MINUTE_MS);
-        /// Upper bound of the election timeout, and the length of the leader lease. After a leader
-        /// dies, writes pause for about this long plus the random timeout.
+        /// Upper bound of the election timeout, and the length of the leader lease. If a leader
+        /// hangs or is cut off, writes pause for about this long plus the random timeout.
         /// If wrong: if too close to the lower bound, votes are split. If too long, orders stall
-        /// for that long when a leader dies.
+        /// for that long.
         election_timeout_max: Duration = millis(150, 5, 2 * MINUTE_MS);
         /// Most applied entries between two snapshots. Nodes take theirs earlier, in turns.
         /// If wrong: with too few, writes wait for frequent flushes. With too many, the log fills

@@ -2,7 +2,7 @@
 //!
 //! The ledger starts from the files of a verified backup, if there is one, and replays the rest.
 //! A backup contains the whole audit trail, so it can also be replayed from the start, and up to a
-//! restore point that lies before it.
+//! recovery point that lies before it.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -108,7 +108,7 @@ async fn open_survivors(dirs: &[PathBuf], cluster_id: &str) -> Result<Directorie
     }
 }
 
-/// Brings the ledger to the backup's state or to the restore point, and notes the backup's later
+/// Brings the ledger to the backup's state or to the recovery point, and notes the backup's later
 /// records. Also returns the id of the verified backup that it started from.
 async fn read_backup<'a>(
     source: &Source<'_>,
@@ -157,7 +157,7 @@ async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn Obse
     verify::fetch(target, backup, dir, observer).await
 }
 
-/// Returns the newest verified backup whose state is in `trail`, at or before the restore point.
+/// Returns the newest verified backup whose state is in `trail`, at or before the recovery point.
 async fn newest_base(source: &Source<'_>, trail: &Trail<'_>) -> Result<Option<Backup>, Failure> {
     let mut candidates = verified::backups(source.target).await?;
     // Of two with one state, the source needs no second transfer.

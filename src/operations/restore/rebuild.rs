@@ -99,7 +99,7 @@ impl<'a> Rebuild<'a> {
         self.has_passed_point || applied == Some(self.point)
     }
 
-    /// Applies the rest of `trail`, up to the restore point.
+    /// Applies the rest of `trail`, up to the recovery point.
     pub(super) async fn replay(&mut self, trail: &Trail<'_>, observer: &dyn Observer) -> Result<(), Failure> {
         observer.begin("replaying", Amount::Entries(trail.end - self.end()));
         while self.end() < trail.end && !self.has_reached_point() {
@@ -110,8 +110,8 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
-    /// Applies the next records of the history, up to the restore point. `damaged` builds the error
-    /// for records that the replay does not reproduce.
+    /// Applies the next records of the history, up to the recovery point. `damaged` builds the
+    /// error for records that the replay does not reproduce.
     pub(super) async fn feed(&mut self, records: &[Vec<u8>], damaged: impl Fn(StorageError) -> Failure) -> Result<(), Failure> {
         let (mut entries, mut last_kept) = (Vec::new(), None);
         for bytes in records {
