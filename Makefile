@@ -248,8 +248,10 @@ planted-bugs: planted ## Check that drills detect every planted bug, and report 
 	$(CARGO) test --profile dev $(ALL),planted-bugs --no-run --test tidy
 	$(CARGO) test --profile dev $(ALL),planted-bugs --test drills live::planted
 
-kill-matrix: planted ## Detect every planted bug three times, and write the results into docs/drills/validation.md
-	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table docs/drills/validation.md
+KILL_MATRIX := $(CARGO_TARGET_DIR)/kill-matrix.md
+kill-matrix: planted ## Detect every planted bug three times, and write the results to target/kill-matrix.md
+	printf '%s\n' '<!-- kill-matrix: written by `make kill-matrix` -->' '<!-- /kill-matrix -->' > $(KILL_MATRIX)
+	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table $(KILL_MATRIX)
 
 simulated-bugs: setup ## Check that the simulation detects every planted bug in the layers that it runs
 	@for bug in $(SIMULATED_BUGS); do \

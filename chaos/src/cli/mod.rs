@@ -115,7 +115,7 @@ pub(crate) enum Command {
         #[arg(long, default_value_t = 1)]
         finds: u64,
         /// Update the kill matrix between its markers in this file, such as
-        /// docs/drills/validation.md.
+        /// target/kill-matrix.md.
         #[arg(long)]
         table: Option<PathBuf>,
     },

@@ -1,5 +1,4 @@
-//! The kill matrix in `docs/drills/validation.md`: the checks that find each planted bug, and how
-//! fast.
+//! The kill matrix: the checks that find each planted bug, and how fast.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
