@@ -162,14 +162,16 @@ test: setup prometheus seaweedfs grpcurl curl chromium pdf-tools kubernetes dril
 COMPUTING := checker domain simulation
 OTHER_TESTS := $(filter-out $(COMPUTING) cluster drills report_in_browser,$(sort $(notdir \
   $(patsubst %/main.rs,%,$(wildcard tests/*/main.rs chaos/tests/*/main.rs)) $(basename $(wildcard tests/*.rs chaos/tests/*.rs)))))
+TEST_LOG := $(CARGO_TARGET_DIR)/real-time-tests.log
 IDLE_LOG := $(CARGO_TARGET_DIR)/idle-time-tests.log
 .PHONY: real-time-tests idle-time-tests computing-tests
 real-time-tests:
-	@status=0; \
+	@{ status=0; \
 	$(RUN_TESTS) --test drills || status=$$?; \
 	$(RUN_TESTS) --test cluster -- --test-threads $$(($$(getconf _NPROCESSORS_ONLN) + 1)) || status=$$?; \
 	$(RUN_TESTS) --lib --bins $(addprefix --test ,$(OTHER_TESTS)) || status=$$?; \
-	exit $$status
+	exit $$status; } 2>&1 | tee $(TEST_LOG) || \
+	  { echo "Failed (see $(TEST_LOG)):"; grep -a -A 1 "^thread .* panicked" $(TEST_LOG) | cut -c 1-200 || true; grep -a '\.\.\. FAILED$$' $(TEST_LOG); exit 1; }
 
 idle-time-tests:
 	@trap 'cat $(IDLE_LOG)' EXIT; MAKEFLAGS= nice -n 19 $(MAKE) --keep-going CACHE=$(CACHE) computing-tests $(ALSO) >$(IDLE_LOG) 2>&1
