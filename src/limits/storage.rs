@@ -57,7 +57,7 @@ pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
 pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
 /// Neighbours that are worth merging even if the result is still small.
 pub const LEDGER_MERGE_FILES_MIN: usize = 8;
-/// Level-0 files that trigger a compaction: about five flushes. Each compaction rewrites a table's
+/// Level-0 files at which the table with the oldest one is compacted. That rewrites the table's
 /// part of the next level, which favours a high value, but each look-up of a random id probes the
 /// filters of all its table's files.
 pub const LEDGER_COMPACTION_FILES: i32 = 24;

@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, Cache, DB, DBCompressionType, DBRecoveryMode, ErrorKind, IteratorMode, Options,
-    WriteBatch, WriteOptions, properties,
+    BlockBasedIndexType, BlockBasedOptions, Cache, CompactionPri, DB, DBCompressionType, DBRecoveryMode, ErrorKind,
+    IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
 
 use super::recovery;
@@ -215,6 +215,9 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_compression_type(DBCompressionType::None);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
+    // The tables take turns in level 0. By default RocksDB starts with the lowest keys, so the last
+    // table's files would pile up while the other tables were rewritten after every flush.
+    options.set_compaction_pri(CompactionPri::OldestSmallestSeqFirst);
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
     options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_LEVEL0_FILES_SLOWDOWN);
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_LEVEL0_FILES_MAX);

@@ -94,3 +94,33 @@ fn wait_for_compaction(generation: &Generation, bytes: usize) -> Result<(), Stor
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use rocksdb::WaitForCompactOptions;
+
+    use super::*;
+    use crate::storage::MemoryBudget;
+
+    #[test]
+    fn tables_with_random_keys_are_compacted_in_turn() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Generation::open_current(dir.path(), MemoryBudget::default()).unwrap();
+        let tables = [Table::Payments, Table::UnappliedPayments, Table::UnusedOrders].map(|table| table as u8);
+        let trigger = usize::try_from(limits::LEDGER_COMPACTION_FILES).unwrap();
+        for _ in 0..2 * trigger {
+            let buffer = WriteBuffer::default();
+            for table in tables {
+                buffer.put(&[table, 0], b"first");
+                buffer.put(&[table, u8::MAX], b"last");
+            }
+            flush(&db, &buffer).unwrap();
+            db.wait_for_compact(&WaitForCompactOptions::default()).unwrap();
+            let files = db.live_files().unwrap();
+            let in_level_0 = |table| files.iter().filter(|it| it.level == 0 && it.start_key == Some(vec![table, 0])).count();
+            let counts = tables.map(in_level_0);
+            assert!(counts.iter().all(|count| *count <= trigger * 2 / 3), "{counts:?}");
+        }
+        assert!(db.live_files().unwrap().iter().any(|file| file.level == 0), "the flushes overlap");
+    }
+}
