@@ -26,6 +26,9 @@ pub const NODE_NAME_CHARS_MAX: usize = 64;
 /// Replication lag, in entries, that the target of a leadership transfer may have. It catches up on
 /// that many almost at once.
 pub const TRANSFER_LAG_ENTRIES_MAX: u64 = 100;
+/// In an early election, a voter skips a round of turns for each of these that its unapplied
+/// entries exceed. The first is more than the batches that a node has in flight.
+pub(crate) const CAMPAIGN_LAG_STEPS_ENTRIES: [u64; 3] = [16, 48, 144];
 
 // Log and replication
 

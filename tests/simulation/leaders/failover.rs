@@ -43,6 +43,31 @@ fn dead_leader_is_replaced_in_one_election_before_its_lease_ends() {
 }
 
 #[test]
+fn follower_with_unapplied_entries_lets_the_other_lead() {
+    for seed in 0..SEEDS {
+        run_scenario(
+            seed,
+            |_| (),
+            |cluster, workload| async move {
+                let (leader, _) = leader_and_term(&cluster);
+                let [slow, next] = others(leader)[..] else { unreachable!("three nodes") };
+                cluster.ledger(slow).set_faults(stalled_disk(&cluster, 10 * A_WHILE));
+                for _ in 0..20 {
+                    assert!(is_served(&workload, leader, A_WHILE).await);
+                }
+                sleep(ELECTION_TIMEOUT_MAX).await;
+                cluster.kill(leader);
+                while cluster.leader().is_none() {
+                    sleep(MOMENT).await;
+                }
+                assert_eq!(cluster.leader(), Some(next), "seed {seed}");
+                cluster.ledger(slow).set_faults(cluster.swarm.disk.calm());
+            },
+        );
+    }
+}
+
+#[test]
 fn broken_streams_and_one_refused_link_cause_no_election() {
     for seed in 0..SEEDS {
         run_scenario(

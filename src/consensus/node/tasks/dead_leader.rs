@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use crate::consensus::node::Node;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{TypeConfig, vote};
+use crate::limits;
 use crate::storage::{LedgerStore, LogStore};
 
 pub(crate) struct LeaderProbe<RT: AsyncRuntime> {
@@ -71,10 +72,14 @@ where
         // A transfer to another node only ends the lease, and only that of this vote.
         raft.handle_transfer_leader(TransferLeaderRequest::new(vote(term, leader, true), leader, None)).await.ok()?.ok()?;
 
-        // The voters campaign in turn, so that they do not split the vote.
+        // The voters campaign in turn, so that they do not split the vote. A new leader responds
+        // only once it has applied its log, so one that is behind lets the others go first.
         let membership = raft.server_metrics().borrow_watched().membership_config.clone();
-        let rank = membership.voter_ids().filter(|voter| *voter != leader).position(|voter| leadership.is_me(voter))?;
-        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(rank).ok()? + 1)).await;
+        let voters = || membership.voter_ids().filter(|voter| *voter != leader);
+        let lag = self.status().apply_lag();
+        let rounds = limits::CAMPAIGN_LAG_STEPS_ENTRIES.iter().filter(|step| lag > **step).count();
+        let turn = rounds * voters().count() + voters().position(|voter| leadership.is_me(voter))?;
+        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(turn).ok()? + 1)).await;
         if leadership.current() == Some((leader, term)) && self.may_campaign() && !self.inner.draining.is_local_draining() {
             raft.trigger().elect(true).await.ok()?;
         }
