@@ -76,10 +76,14 @@ where
         // only once it has applied its log, so one that is behind lets the others go first.
         let membership = raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = || membership.voter_ids().filter(|voter| *voter != leader);
-        let lag = self.status().apply_lag();
-        let rounds = limits::CAMPAIGN_LAG_STEPS_ENTRIES.iter().filter(|step| lag > **step).count();
-        let turn = rounds * voters().count() + voters().position(|voter| leadership.is_me(voter))?;
-        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(turn).ok()? + 1)).await;
+        let (turns, rank) = (voters().count(), voters().position(|voter| leadership.is_me(voter))?);
+        for step in limits::CAMPAIGN_LAG_STEPS_ENTRIES {
+            if self.status().apply_lag() <= step {
+                break;
+            }
+            TypeConfig::<RT>::sleep(heartbeat / 2 * u32::try_from(turns).ok()?).await;
+        }
+        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(rank).ok()? + 1)).await;
         if leadership.current() == Some((leader, term)) && self.may_campaign() && !self.inner.draining.is_local_draining() {
             raft.trigger().elect(true).await.ok()?;
         }
