@@ -358,6 +358,8 @@ pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Orders of a bulk load. The checker keeps a few hundred bytes of each in memory.
 pub const BULK_ORDERS_MAX: u32 = 20_000_000;
+/// An order's stampings are concurrent, and the search for a linearization grows exponentially.
+pub(crate) const BULK_STAMPINGS_PER_ORDER_MAX: u32 = 4;
 /// Set by the protocol.
 pub const BATCH_COMMANDS_MAX: u32 = 1_000;
 /// Concurrent batches of a bulk load. A node sheds batches once ten full ones are queued.

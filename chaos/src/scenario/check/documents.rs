@@ -1,6 +1,6 @@
 //! Validation of the `[documents]` and `[calls]` tables.
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use super::check_range;
 use crate::limits;
@@ -11,7 +11,12 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     if let Some(buyers) = calls.account_buyers {
         check_range("calls.account_buyers", buyers.per_second(), 1, limits::ACCOUNT_BUYERS_PER_S_MAX)?;
     }
-    ensure!(!calls.stamp_bulk || scenario.traffic.bulk.is_some(), "calls.stamp_bulk needs [traffic.bulk]");
+    if calls.stamp_bulk {
+        let series = scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
+        let key = "with calls.stamp_bulk, traffic.stamps_per_order_max";
+        check_range(key, scenario.traffic.stamps_per_order_max, 1, limits::BULK_STAMPINGS_PER_ORDER_MAX)?;
+        check_range(&format!("{key} times traffic.bulk.orders"), series.capacity, 1, limits::BULK_ORDERS_MAX.into())?;
+    }
     let conflicts = [
         (scenario.documents.is_some(), "documents"),
         (scenario.portals.is_some(), "portals"),
