@@ -373,11 +373,6 @@ fn invalid_bulk_loads_and_repeats_are_rejected() {
         let error = error_of(&text.replace(from, to));
         assert!(error.contains(expected), "{error}");
     }
-    let stamped = text + "[calls]\nstamp_bulk = true";
-    assert!(error_of(&stamped.replace("order_max = 3", "order_max = 5")).contains("stamps_per_order_max must be"));
-    assert!(error_of(&stamped.replace("orders = 3963832", "orders = 7000000")).contains("times traffic.bulk.orders"));
-    let (_, text) = Scenario::load("smoke").unwrap();
-    assert!(error_of(&text.replace("[calls]", "[calls]\nstamp_bulk = true")).contains("needs [traffic.bulk]"));
 }
 
 #[test]

@@ -54,3 +54,23 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         Ok(())
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stamping_needs_a_bulk_load_that_the_checker_can_hold() {
+        let (_, text) = Scenario::load("casn2024-full").unwrap();
+        let stamped = text + "[calls]\nstamp_bulk = true";
+        Scenario::parse(&stamped).unwrap();
+        for (text, expected) in [
+            (stamped.replace("order_max = 3", "order_max = 5"), "stamps_per_order_max must be"),
+            (stamped.replace("orders = 3963832", "orders = 7000000"), "times traffic.bulk.orders"),
+            (Scenario::load("smoke").unwrap().1.replace("[calls]", "[calls]\nstamp_bulk = true"), "needs [traffic.bulk]"),
+        ] {
+            let error = format!("{:#}", Scenario::parse(&text).unwrap_err());
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
