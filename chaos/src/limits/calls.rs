@@ -27,3 +27,5 @@ pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
 pub(crate) const OLD_REQUESTS_OF_A_KIND_MAX: usize = 100;
 /// Old requests that are sent again in each interval.
 pub(crate) const OLD_REQUESTS_AT_ONCE: usize = 5;
+/// Concurrent old requests: as many as the lists that one node keeps open.
+pub(crate) const OLD_REQUESTS_IN_FLIGHT_MAX: usize = 16;

@@ -66,15 +66,23 @@ impl BackgroundActors {
     }
 
     /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
-    /// unknown, and are looked up later.
-    pub(super) async fn stop(self, wait: Duration) -> anyhow::Result<()> {
+    /// unknown, and are looked up later. Returns a problem if old requests were left out.
+    pub(super) async fn stop(self, wait: Duration) -> anyhow::Result<Option<String>> {
         self.stop.send_replace(true);
-        for mut actor in [self.operator, self.clerk, self.auditor, self.retrier] {
-            match tokio::time::timeout(wait, &mut actor).await {
-                Ok(worked) => worked.context("a background actor panicked")??,
-                Err(_) => actor.abort(),
-            }
+        for actor in [self.operator, self.clerk, self.auditor] {
+            finish_or_abort(actor, wait).await?;
         }
-        Ok(())
+        let has_repeated_all = finish_or_abort(self.retrier, wait).await?;
+        Ok((!has_repeated_all).then(|| format!("the prefill's requests were not all repeated within {} s", wait.as_secs())))
     }
+}
+
+/// Returns whether the actor finished.
+async fn finish_or_abort(mut actor: JoinHandle<Result<(), HistoryClosed>>, wait: Duration) -> anyhow::Result<bool> {
+    let Ok(worked) = tokio::time::timeout(wait, &mut actor).await else {
+        actor.abort();
+        return Ok(false);
+    };
+    worked.context("a background actor panicked")??;
+    Ok(true)
 }

@@ -342,7 +342,7 @@ impl Phases<'_> {
             return Ok(());
         }
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
-        actors.stop(wait).await?;
+        aftermath.problems.extend(actors.stop(wait).await?);
         if !self.market.wait_finished(wait).await {
             // Otherwise their writes could arrive after the scan.
             self.market.close().await;

@@ -15,6 +15,7 @@ use rand_chacha::ChaCha8Rng;
 use tokio::sync::watch;
 
 pub(super) use self::old_requests::OldRequests;
+use self::old_requests::Sample;
 use super::charge::{Charge, payment_name};
 use super::documents::accounts::AccountBuyer;
 use super::retry::RetryableCall;
@@ -103,6 +104,7 @@ impl Prefill {
     }
 
     /// Sends random orders and their payments again until `stop`, and each sampled request once.
+    /// What is left of the sample is sent after `stop`, so that a slow machine tests as much.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -114,11 +116,14 @@ impl Prefill {
             for request in [place, charge.notice()] {
                 self.send(Purpose::Duplicate, request, charge.first_node).await?;
             }
-            for (request, way) in old.by_ref().take(limits::OLD_REQUESTS_AT_ONCE) {
-                self.market.insist(Purpose::Duplicate, request, way).await?;
-            }
+            self.repeat(old.by_ref().take(limits::OLD_REQUESTS_AT_ONCE).collect()).await?;
             tokio::time::sleep(limits::PREFILL_RETRY_INTERVAL).await;
         }
-        Ok(())
+        self.repeat(old.collect()).await
+    }
+
+    async fn repeat(&self, requests: Sample) -> Result<(), HistoryClosed> {
+        let repeat = |(request, way)| async move { self.market.insist(Purpose::Duplicate, request, way).await.map(drop) };
+        stream::iter(requests).map(repeat).buffer_unordered(limits::OLD_REQUESTS_IN_FLIGHT_MAX).try_collect().await
     }
 }

@@ -28,7 +28,7 @@ impl Kind {
 }
 
 /// Each with its transport, because a notification and a call get different responses.
-type Sample = Vec<(Request, Transport)>;
+pub(super) type Sample = Vec<(Request, Transport)>;
 
 pub(in crate::traffic) struct OldRequests {
     /// `None` once they have been taken.
@@ -59,7 +59,7 @@ impl OldRequests {
         }
     }
 
-    /// Ends the sampling. The kinds take turns, so that even a short run repeats each.
+    /// Ends the sampling. The kinds take turns, so that each is repeated during the faults.
     pub(super) fn take(&self) -> Sample {
         let kinds = self.kinds.lock().take().unwrap_or_default();
         let turn = |nth: usize| kinds.iter().filter_map(move |(_, sample)| sample.get(nth).cloned());
