@@ -196,9 +196,9 @@ invariants! {
      result and log position.";
 
     BulkLoad, "V28", "every order of a bulk load is issued in time",
-    "With `traffic.bulk`, the issue of exactly `orders` orders is acknowledged in its series, or the \
-     run is inconclusive. As an objective, its last issue or stamping comes at most `within` after the \
-     warm-up began.";
+    "With `traffic.bulk`, the issue of exactly `orders` orders is acknowledged in its series, and if it \
+     stamps, a stamping for every stamp, or the run is inconclusive. As an objective, the last of them \
+     comes at most `within` after the warm-up began.";
 
     AfterRestore, "V29", "after a restore, no code is used twice and no money paid twice",
     "By the responses of both clusters, no code is on two documents, and a lost document verifies \

@@ -62,7 +62,6 @@ use ledger::lost_notices::reconciliation_completes;
 use ledger::money::money_adds_up;
 use ledger::restore::loss_is_as_announced;
 use ledger::serials::claims_do_not_overlap;
-use liveness::bulk::BulkResult;
 use liveness::overload::overload_is_shed_in_order;
 use liveness::recovery::bounded_recovery;
 use liveness::resource_growth::{memory_is_bounded, nothing_grows};
@@ -125,7 +124,7 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
     ];
     findings.extend(nothing_grows(evidence));
     findings.extend(memory_is_bounded(evidence));
-    findings.extend(shards.bulk.result(evidence).map(BulkResult::finding));
+    findings.extend(shards.bulk.result(evidence).map(|result| shards.bulk.finding(result)));
     findings.extend(restore);
     findings.extend(reconciliation_completes(evidence, shards.payments_recovered));
     findings.extend(live::real_totals_move_as_they_may(evidence));

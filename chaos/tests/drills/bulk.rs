@@ -41,8 +41,8 @@ fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
     assert!(verdict.calls.unknown + verdict.calls.not_done > 0, "{printed}");
     let bulk = verdict.bulk.unwrap();
     assert_eq!(bulk.issued, 2_003);
-    // An order, a payment and two stampings.
-    assert!(verdict.calls.written >= 4 * bulk.issued, "{printed}");
+    // An issue and two stampings for each order.
+    assert_eq!(verdict.invariants.iter().find(|finding| finding.id == "V28").unwrap().checked, 3 * 2_003, "{printed}");
     assert!(verdict.fault_times.len() as u64 <= bulk.took_ms / 10_000 + 1, "{printed}");
     assert!(printed.contains(&format!("bulk    {bulk}")), "{printed}");
 }

@@ -1,8 +1,8 @@
 //! V28: every order of a bulk load is issued, within the scenario's time.
 //!
 //! The count and the time come from the responses in the history, not from the load generator. The
-//! time is an objective. Any other count than the planned one leaves safety inconclusive: the run
-//! was not the one that the scenario describes.
+//! time is an objective. Any other count of orders or stampings than the planned one leaves safety
+//! inconclusive: the run was not the one that the scenario describes.
 
 use std::fmt;
 
@@ -14,17 +14,22 @@ use crate::history::{OrderId, Outcome, Request, WriteAnswer, Written};
 use crate::util::hash::Set;
 use crate::util::stats::{MS, float, grouped};
 
-/// The acknowledged issues in the bulk load's series, and the time of its last issue or stamping.
+/// The acknowledged issues and stampings in the bulk load's series, and the time of the last.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct BulkIssues {
     orders: u64,
+    stamps: u64,
+    stampings: u64,
+    /// Whether a stamping was sent for one of its orders, whatever the outcome.
+    has_sent_stampings: bool,
     last_ns: u64,
 }
 
 impl BulkIssues {
     pub(crate) fn of(case: &Case) -> Self {
         let Some(bulk) = &case.evidence.facts.bulk else { return Self::default() };
-        let (mut orders, mut last_ns) = (Set::<OrderId>::default(), 0);
+        let (mut orders, mut stamped) = (Set::<OrderId>::default(), Set::<u64>::default());
+        let (mut stamps, mut last_ns) = (0, 0);
         for op in &case.lot.ops {
             let Some(known) = op.known() else { continue };
             let Outcome::Written(Written { answer, .. }) = &known.outcome else { continue };
@@ -32,18 +37,42 @@ impl BulkIssues {
                 (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. })
                     if serials.series == bulk.series.as_bytes() =>
                 {
-                    orders.insert(*order);
+                    stamps += if orders.insert(*order) { u64::from(serials.quantity) } else { 0 };
                 }
-                (_, WriteAnswer::Stamped { series, .. }) if series == bulk.series.as_bytes() => {}
+                (_, WriteAnswer::Stamped { series, number, .. }) if series == bulk.series.as_bytes() => {
+                    stamped.insert(*number);
+                }
                 _ => continue,
             }
             last_ns = known.at_ns.max(last_ns);
         }
-        Self { orders: orders.len() as u64, last_ns }
+        let mut requests = case.lot.ops.iter().map(|op| &op.invoke.request);
+        let has_sent_stampings =
+            requests.any(|it| matches!(it, Request::StampDocument { order, .. } if orders.contains(order)));
+        Self { orders: orders.len() as u64, stamps, stampings: stamped.len() as u64, has_sent_stampings, last_ns }
     }
 
     pub(crate) fn merge(&mut self, other: Self) {
-        *self = Self { orders: self.orders + other.orders, last_ns: self.last_ns.max(other.last_ns) };
+        self.orders += other.orders;
+        self.stamps += other.stamps;
+        self.stampings += other.stampings;
+        self.has_sent_stampings |= other.has_sent_stampings;
+        self.last_ns = self.last_ns.max(other.last_ns);
+    }
+
+    pub(crate) fn finding(self, result: BulkResult) -> Finding {
+        let mut finding = result.finding();
+        finding.checked += self.stampings;
+        if self.has_sent_stampings && self.stampings != self.stamps {
+            finding.mark_inconclusive(format!(
+                "{} of {} stamps were put on documents; if time ran out, raise phases.faults",
+                self.stampings, self.stamps
+            ));
+            if result.took_ms <= result.within_ms {
+                finding.unmeasured("the bulk load's stampings did not finish");
+            }
+        }
+        finding
     }
 
     /// Returns `None` if the run had no bulk load.
@@ -68,7 +97,7 @@ pub struct BulkResult {
 }
 
 impl BulkResult {
-    pub(crate) fn finding(self) -> Finding {
+    fn finding(self) -> Finding {
         let mut finding = Finding::of(Invariant::BulkLoad);
         finding.checked = self.issued;
         if self.issued != self.orders {
@@ -111,6 +140,24 @@ mod tests {
             let it = BulkResult { orders: 10, issued, took_ms, within_ms: 100 }.finding();
             let found = (it.only_missed_objectives(), !it.objectives.inconclusive.is_empty(), it.is_safety_inconclusive());
             assert_eq!(found, expected, "{issued} in {took_ms} ms");
+        }
+    }
+
+    #[test]
+    fn load_that_stamps_must_use_every_stamp() {
+        let result = BulkResult { orders: 2, issued: 2, took_ms: 1, within_ms: 100 };
+        let shard =
+            |has_sent_stampings, stampings| BulkIssues { orders: 1, stamps: 2, stampings, has_sent_stampings, last_ns: 0 };
+        for (mut all, other, is_inconclusive) in [
+            (shard(false, 0), shard(false, 0), false),
+            (shard(true, 2), shard(true, 2), false),
+            (shard(true, 2), shard(true, 1), true),
+            (shard(true, 2), shard(false, 0), true),
+            (shard(false, 0), shard(true, 0), true),
+        ] {
+            all.merge(other);
+            let it = all.finding(result);
+            assert_eq!([it.is_safety_inconclusive(), !it.objectives.inconclusive.is_empty()], [is_inconclusive; 2], "{all:?}");
         }
     }
 }
