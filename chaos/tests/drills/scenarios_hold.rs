@@ -113,27 +113,16 @@ fn every_kind_of_old_request_is_repeated() {
     let faults =
         "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
     let (_evidence, run) = run_scenario(&with_calls_of("old-data").with(faults).phases("1s", "1s", "2s"));
-    let mut settlements = BTreeMap::new();
     let (mut old, mut repeated, mut is_prefill) = (BTreeSet::new(), BTreeSet::new(), true);
     for record in history(&run) {
-        if let Record::Return(Return { op, outcome, .. }) = &record
-            && !matches!(outcome, Outcome::Written(_))
-        {
-            settlements.remove(op);
-        }
-        let Record::Invoke(Invoke { op, request, purpose, .. }) = &record else {
+        let Record::Invoke(Invoke { request, .. }) = &record else {
             is_prefill &= !matches!(record, Record::Phase { .. });
             continue;
         };
         let json = serde_json::to_value(request).unwrap();
         if is_prefill {
             old.insert(json.to_string());
-            // Half of the sample's size, because it is filled in the order of the responses.
-            if matches!((request, purpose), (Request::SettleRefund { .. }, Purpose::Traffic)) && settlements.len() < 50 {
-                settlements.insert(*op, request.clone());
-            }
         } else if old.contains(&json.to_string()) {
-            settlements.retain(|_, settlement| settlement != request);
             repeated.extend([&json["call"], &json["step"], &json].map(|it| it["type"].as_str().unwrap_or_default().to_owned()));
         }
     }
@@ -141,7 +130,29 @@ fn every_kind_of_old_request_is_repeated() {
                  record_seal redeem_receipt settle_refund reverse_payment correct_entry void_for_seller_fault fail_transfer";
     assert_eq!(kinds.split(' ').find(|kind| !repeated.contains(*kind)), None);
     // The phases are too short for the whole sample, so the rest must follow them.
-    assert_eq!(settlements, BTreeMap::new());
+    assert_old_settlements_are_repeated(&run);
+}
+
+fn assert_old_settlements_are_repeated(run: &Path) {
+    let (mut records, mut sent, mut settled) = (history(run), BTreeMap::new(), Vec::new());
+    for record in records.by_ref().take_while(|record| !matches!(record, Record::Phase { .. })) {
+        match record {
+            Record::Invoke(Invoke { op, request: request @ Request::SettleRefund { .. }, purpose, .. })
+                if purpose != Purpose::Mistake =>
+            {
+                sent.insert(op, request);
+            }
+            Record::Return(Return { op, outcome: Outcome::Written(_), .. }) => settled.extend(sent.remove(&op)),
+            _ => {}
+        }
+    }
+    assert!(settled.len() >= 10, "{settled:?}");
+    // The sample has the first hundred, in nearly this order.
+    settled.truncate(50);
+    for record in records {
+        settled.retain(|old| !matches!(&record, Record::Invoke(Invoke { request, .. }) if request == old));
+    }
+    assert_eq!(settled, []);
 }
 
 #[test]
