@@ -180,7 +180,8 @@ sections! {
         /// takes longer, leaders step down.
         heartbeat: Duration = millis(30, 1, 10_000);
         /// Lower bound of the election timeout. A follower starts an election after it has heard
-        /// nothing from the leader for a random time between this and `election_timeout_max`.
+        /// nothing from the leader for its lease and then a random time between this and
+        /// `election_timeout_max`. It skips both if the leader's process is dead.
         /// If wrong: if too short, every pause of a machine or of the network causes an election.
         election_timeout_min: Duration = millis(100, 5, MINUTE_MS);
         /// Upper bound of the election timeout, and the length of the leader lease. If a leader
@@ -192,7 +193,7 @@ sections! {
         /// If wrong: with too few, writes wait for frequent flushes. With too many, the log fills
         /// the disk.
         snapshot_after_entries: u64 = Kind::Integer { default: Some(500_000), min: 100, max: 1_000_000_000 };
-        /// Most log between two snapshots, by size. An order and its payment take about 120 bytes.
+        /// Most log between two snapshots, by size.
         /// If wrong: if too small, snapshots are frequent. If too large, the log fills the disk.
         snapshot_after_log: Size = bytes(limits::LOG_BYTES_DEFAULT, MIB, TIB);
         /// Maximum number of entries in one AppendEntries message.
@@ -208,7 +209,7 @@ sections! {
         /// If wrong: with too few, every restart sends the whole ledger over the network. With too
         /// many, the log fills the disk.
         entries_kept_after_snapshot: u64 = Kind::Integer { default: Some(500_000), min: 0, max: 1_000_000_000 };
-        /// Most log kept behind a snapshot, by size. The default holds 2.2 million paid orders.
+        /// Most log kept behind a snapshot, by size.
         /// If wrong: if too small, a restart under load sends the whole ledger over the network. If
         /// too large, the log fills the disk.
         log_kept_after_snapshot: Size = bytes(limits::LOG_BYTES_DEFAULT, 0, TIB);
