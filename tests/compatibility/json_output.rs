@@ -5,9 +5,10 @@ use std::fs;
 
 use serde_json::json;
 
+use crate::gateways::Gateways;
 use crate::harness::{Cluster, XENDIT_TOKEN};
 use crate::support::json;
-use crate::workload::{self, Client, EVENTS_PER_ROUND, level_one, order_id, secure};
+use crate::workload::{self, Client, EVENTS_PER_ROUND, level_one, level_two, order_id, secure};
 
 fn read_ledger(client: &mut Client) {
     for line in workload::reads(client, "buyer") {
@@ -126,4 +127,24 @@ fn released_keys_are_printed() {
     drop(client.cluster);
     client.keys.extend(run_secure_cluster().keys);
     json::check_keys("json-output.txt", &client.keys);
+}
+
+#[test]
+fn released_keys_of_level_two_are_printed() {
+    let gateways = Gateways::start();
+    let (mut client, _) = level_two::run(&gateways);
+    for line in level_two::reads(&mut client) {
+        client.run(&line);
+    }
+    client.run("portal events");
+    client.run("portal webhook list");
+    client.run(&format!("events --limit {}", level_two::EVENTS));
+    client.run("cert inspect signing");
+    export_audit(&mut client);
+
+    client.cluster.kill(1);
+    client.run("repair indexes --data-dir data-1");
+    client.copy("data-1", "copy");
+    client.run("recover compare --from data-1 --from copy");
+    json::check_keys("json-output-level-two.txt", &client.keys);
 }

@@ -20,6 +20,15 @@ mod rust_paths;
 mod harness;
 
 #[cfg(feature = "drill-controls")]
+#[path = "../cluster/operating/refunds/gateways.rs"]
+#[expect(dead_code, reason = "the guard uses only part of the mock")]
+mod gateways;
+#[cfg(feature = "drill-controls")]
+#[path = "../cluster/support/receiver.rs"]
+#[expect(dead_code, reason = "the guard uses only part of the mock")]
+mod receiver;
+
+#[cfg(feature = "drill-controls")]
 mod api;
 #[cfg(feature = "drill-controls")]
 mod chart;

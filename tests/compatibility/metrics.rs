@@ -3,15 +3,18 @@
 
 use std::time::{Duration, Instant};
 
+use crate::api::request;
+use crate::gateways::Gateways;
 use crate::harness::{Cluster, WAIT_TIMEOUT};
 use crate::support::contract::{self, Facts};
 use crate::support::metrics_page;
-use crate::workload::{Client, secure};
+use crate::workload::level_two;
+use crate::workload::level_two::documents::Sealer;
 
 const FILE: &str = "metrics.txt";
 
 /// Labels whose values depend on the build, the cluster or the calls that it has served.
-const OPEN_LABELS: [&str; 16] = [
+const OPEN_LABELS: [&str; 18] = [
     "cluster_id",
     "cluster_name",
     "features",
@@ -19,11 +22,13 @@ const OPEN_LABELS: [&str; 16] = [
     "grpc_method",
     "grpc_service",
     "grpc_type",
+    "key_id",
     "le",
     "node",
     "node_id",
     "node_name",
     "peer",
+    "portal",
     "profile",
     "revision",
     "series",
@@ -35,19 +40,6 @@ fn method_labels(sample: &str) -> Option<String> {
     let (labels, _) = sample.strip_prefix("grpc_server_started_total{")?.split_once('}')?;
     let labels: Facts = labels.split(',').filter(|label| label.starts_with("grpc_")).map(str::to_owned).collect();
     Some(format!("grpc_server_started_total{{{}}}", Vec::from_iter(labels).join(",")))
-}
-
-/// One node with TLS and a backup target, which both have metrics of their own.
-fn secure_node() -> Cluster {
-    let mut client = Client::new(Cluster::new(1));
-    secure::create_files(&mut client);
-    let mut cluster = client.cluster;
-    // The first series needs a node with one serial key.
-    cluster.settings.retain(|setting| !setting.starts_with("serials."));
-    cluster.start_with(1, &[&format!("backup.target={}", cluster.path("backups").display())]);
-    cluster.until_started(1);
-    cluster.form();
-    cluster
 }
 
 /// Some series appear only on the leader, or after a first measurement, so this scrapes until none is missing.
@@ -73,7 +65,15 @@ fn scrape_all(clusters: &[Cluster]) -> Facts {
 
 #[test]
 fn released_metrics_are_served() {
-    let today = scrape_all(&[Cluster::running(), secure_node()]);
+    // TLS, backups, leases, refunds and portals have metrics of their own.
+    let gateways = Gateways::start();
+    let (mut client, _) = level_two::run(&gateways);
+    let sealer = Sealer::with_tls(&client.cluster);
+    sealer.stamp(&mut client, &format!("--account {} --file documents/letter.pdf", level_two::ACCOUNT), "stamped.pdf");
+    let page = request(&sealer.metrics_address, "GET", "/metrics", "Accept: */*", "").text;
+    contract::check("sealer-metrics.txt", &metrics_page::facts(&page, &OPEN_LABELS));
+
+    let today = scrape_all(&[Cluster::running(), client.cluster]);
     contract::check(FILE, &today);
 }
 

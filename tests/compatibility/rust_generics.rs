@@ -15,6 +15,7 @@ const _: fn() = || {
     let _ = || operations::disk_floor::DiskFloor::watch(any(), any, |_| ());
     let _ = || operations::exit::Failure::new(any(), "", "");
     let _ = || operations::peer_watch::PeerWatch::run(any(), any, any());
+    let _ = || operations::status_watcher::StatusWatcher::new([1]);
     let _ = || operations::watch::Seen::new([1]);
     let _ = || storage::DataDir::joiner(any(), any);
     let _ = || storage::LedgerScan::visit(any(), |_| any());
@@ -34,8 +35,14 @@ const _: fn() = || {
     let _ = || transport::errors::Failure::new(any(), "");
     let _ = || transport::errors::Failure::with(any(), "", "");
     let _ = || transport::gateways::Secret::new("");
+    let _ = || transport::metrics::Call::until_the_end_of(any(), any::<Empty<Result<(), Status>>>());
+    let _ = || transport::metrics::MethodCalls::count(any(), any::<Ready<Result<(), Status>>>());
     let _ = || transport::peers::Fault::new(any(), "");
     let _ = || transport::read_threads::ReadThreads::run(any(), || ());
     let _ = || transport::read_threads::ReadThreads::run_page(any(), || ());
     let _ = || transport::security::Access::new(any(), any(), any(), || true, any());
 };
+
+fn _log_store<T: storage::LogStore>() {
+    let _ = || T::update_integrity(any(), |_| ());
+}

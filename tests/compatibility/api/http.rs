@@ -55,6 +55,11 @@ fn released_routes_answer_as_before() {
         routes.insert(format!("POST {path} ({case}): {code} {}", answer["outcome"]));
         answer_keys.extend(json::keys(&format!("POST {path}"), &answer));
     }
+    for path in ["/v1.0/debit/notify", "/v1.0/qr/qr-mpm-notify", "/v1.0/transfer-va/notify", "/v1.0/transfer-va/payment"] {
+        let response = request(&cluster.webhook_address(1), "POST", path, "Content-Type: application/json", "{}");
+        routes.insert(format!("POST {path} (no SNAP key): {} {}", response.status, response.json["responseCode"]));
+        answer_keys.extend(json::keys(&format!("POST {path}"), &response.json));
+    }
     drop(cluster);
     contract::check("api/http-routes.txt", &routes);
     json::check_keys("api/http-keys.txt", &answer_keys);

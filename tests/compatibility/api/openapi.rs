@@ -1,12 +1,10 @@
-//! The OpenAPI document, from which portals generate their clients.
+//! The OpenAPI documents, from which portals generate their clients.
 
 use serde_json::{Value, json};
 
 use super::{one_node, request};
 use crate::support::contract::{self, ADVICE, Facts};
-
-const DECLARED: &str = "api/openapi.txt";
-const REQUIRED: &str = "api/openapi-required.txt";
+use crate::workload::level_two::documents::Sealer;
 
 /// Keys for people, and limits, which may be relaxed.
 const IGNORED: [&str; 14] = [
@@ -77,13 +75,25 @@ impl Document {
 
 #[test]
 fn released_operations_and_schemas_are_still_described() {
-    let response = request(&one_node().client_address(1), "GET", "/v1/openapi.json", "Accept: application/json", "");
+    let cluster = one_node();
+    check("openapi", &cluster.client_address(1), "/v1/openapi.json");
+    check("root-openapi", &cluster.client_address(1), "/openapi.json");
+    let sealer = Sealer::plain(&cluster);
+    // A sealer takes no JSON, so its requests have no required fields.
+    let response = request(&sealer.address, "GET", "/v1/openapi.json", "Accept: application/json", "");
+    contract::check("api/sealer-openapi.txt", &Document::of(&response.json).declared);
+}
+
+fn check(name: &str, address: &str, path: &str) {
+    let declared = format!("api/{name}.txt");
+    let required = format!("api/{name}-required.txt");
+    let response = request(address, "GET", path, "Accept: application/json", "");
     let today = Document::of(&response.json);
-    let released = Document { declared: contract::released(DECLARED), required: contract::released(REQUIRED) };
+    let released = Document { declared: contract::released(&declared), required: contract::released(&required) };
     let newly_required = today.newly_required(&released);
     assert!(newly_required.is_empty(), "\nNewly required by a released request: {newly_required:#?}\n{ADVICE}\n");
-    contract::check(DECLARED, &today.declared);
-    contract::record(REQUIRED, &today.required);
+    contract::check(&declared, &today.declared);
+    contract::record(&required, &today.required);
 }
 
 #[test]

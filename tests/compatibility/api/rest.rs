@@ -2,9 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{one_node, request};
+use super::{one_node_with, request};
+use crate::gateways::Gateways;
+use crate::harness::{Cluster, until};
 use crate::support::contract::{self, Facts};
 use crate::support::json;
+use crate::workload::level_two::refunds;
 use crate::workload::order_id;
 
 #[derive(Default)]
@@ -28,9 +31,7 @@ impl Caller {
     fn send(&mut self, method: &str, route: &str, body: &str) -> Value {
         let path = self.values.iter().fold(route.to_owned(), |path, (name, value)| path.replace(&format!("{{{name}}}"), value));
         let response = request(&self.address, method, &path, "Content-Type: application/json", body);
-        let reason = response.json["reason"].as_str().unwrap_or_default();
-        self.routes
-            .insert(format!("{method} {route}: {} {} {reason}", response.status, response.content_type).trim().to_owned());
+        self.routes.insert(format!("{method} {route}: {}", response.summary()));
         if !response.json.is_null() {
             self.keys.extend(json::keys(&format!("{method} {route} {}", response.status), &response.json));
         }
@@ -80,18 +81,79 @@ fn call_client_port(caller: &mut Caller) {
     }
 }
 
+fn call_level_two_routes(caller: &mut Caller) {
+    let order = order_id(1, 5);
+    caller.post("/v1/orders", &json!({"order_id": order, "account_id": "shop.ani", "series_code": "CPN", "quantity": 1}));
+    let payment = json!({"gateway": "bank", "payment_id": "sealed", "order_id": order, "amount_idr": 10_000});
+    caller.post("/v1/payments", &payment);
+    let document = "1a".repeat(32);
+    let stamping = caller.post("/v1/accounts/shop.ani/stamps", &json!({"document_sha256": document, "document_ref": "letter"}));
+    let listed = caller.get("/v1/accounts/shop.ani/stamps?document_ref=letter");
+    let seal = "1b".repeat(32);
+    caller.values.push(("sealed", listed["stamps"][0]["code"].as_str().unwrap().to_owned()));
+    caller.values.push(("seal", seal.clone()));
+    caller.post("/v1/stamps/{sealed}/seals", &json!({"document_sha256": document, "sealed_sha256": seal}));
+    caller.post("/v1/receipts", &json!({"recovery_receipt": stamping["recovery_receipt"], "account_id": "shop.ani"}));
+    for route in [
+        "/docs",
+        "/v1/accounts/shop.ani/stamps",
+        "/v1/events",
+        "/v1/events?start=now",
+        "/v1/sealing",
+        "/v1/stamps/{sealed}/qr.json",
+        "/v1/stamps/{sealed}?document_sha256={seal}",
+        "/verify/api/{sealed}?document_sha256={seal}",
+    ] {
+        caller.get(route);
+    }
+}
+
+fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gateways) {
+    let policy = "settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr 900000 --yes";
+    cluster.json(None, &policy.split(' ').collect::<Vec<_>>());
+    let order = order_id(1, 5);
+    let mut charge = refunds::charge("BCA_VIRTUAL_ACCOUNT");
+    charge.order.clone_from(&order);
+    gateways.books().charges.insert("py-1".to_owned(), charge);
+    caller.post("/v1/payments", &json!({"gateway": "xendit", "payment_id": "py-1", "order_id": order, "amount_idr": 10_000}));
+    until("the refund needs a link", || {
+        cluster.json(None, &["payment", "get", "xendit/py-1"])["refund_state"] == "needs_destination"
+    });
+    caller.post("/v1/payments/xendit/py-1/payout-link", &json!({"email": "ani@buyer.example"}));
+    caller.get("/v1/payments/xendit/py-1");
+}
+
 #[test]
 fn released_routes_respond_as_before() {
-    let cluster = one_node();
+    let gateways = Gateways::start();
+    let cluster = one_node_with(|cluster| refunds::configure(cluster, &gateways));
+    cluster.json(None, &["portal", "quota", "set", "shop", "--portal-limit", "500", "--account-limit", "50"]);
     let mut caller = Caller { address: cluster.client_address(1), ..Caller::default() };
     call_client_port(&mut caller);
+    call_level_two_routes(&mut caller);
+    request_payout_link(&mut caller, &cluster, &gateways);
     caller.address = cluster.admin_address(1);
-    for route in ["/console/", "/console/api/cluster", "/console/api/money", "/console/api/search?query={code}"] {
+    for route in [
+        "/console/",
+        "/console/api/cluster",
+        "/console/api/money",
+        "/console/api/search?query={code}",
+        "/console/api/account?account_id=shop.ani",
+        "/console/api/find?query=shop.ani",
+        "/console/api/nodes",
+        "/console/api/orders",
+        "/console/api/payments",
+        "/console/api/quotas",
+        "/console/api/refunds",
+        "/console/api/sales",
+        "/console/api/stamps?account_id=shop.ani",
+    ] {
         caller.get(route);
     }
     drop(cluster);
     // The console leaves out a measurement until it has one, so only its top-level keys are certain.
-    caller.keys.retain(|key| !key.contains("/console/api/cluster") || key.matches('.').count() <= 1);
+    let has_measurements = |key: &str| key.contains("/console/api/cluster") || key.contains("/console/api/nodes");
+    caller.keys.retain(|key| !has_measurements(key) || key.matches('.').count() <= 1);
     contract::check("api/rest-routes.txt", &caller.routes);
     json::check_keys("api/rest-keys.txt", &caller.keys);
 }

@@ -1,6 +1,6 @@
 //! Backups that a release wrote, with their archive: they verify, and restore every record.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use stampede::domain::FeatureLevel;
 
 use super::fixture::{self, BACKUPS, Fixture};
@@ -12,6 +12,13 @@ fn with_backups() -> Vec<Fixture> {
     let fixtures: Vec<_> = fixture::all().into_iter().filter(Fixture::has_level_one).collect();
     assert!(!fixtures.is_empty(), "no fixture has a backup");
     fixtures
+}
+
+/// Leaves out the values that a restore changes.
+pub(super) fn kept_by_restore(answer: &Value) -> Value {
+    let mut answer = answer.clone();
+    fixture::remove_keys(&mut answer, &["unconfirmed", "voidable_until_at_ms"]);
+    answer
 }
 
 #[test]
@@ -45,7 +52,7 @@ fn each_released_backup_and_its_archive_restore_every_record() {
 
             let is_read = |line: &str| line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb));
             for (line, released) in answers.by_command.iter().filter(|(line, _)| is_read(line)) {
-                assert_same_values(line, released, &client.run(line));
+                assert_same_values(line, &kept_by_restore(released), &client.run(line));
             }
             secure::check_access(&mut client, &[2, 3]);
             level_one::check_drill_ledgers(&client.cluster, &[2, 3]);

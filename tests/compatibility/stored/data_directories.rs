@@ -135,9 +135,11 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
         &json!({"order_id": oldest, "number": 1000, "replayed": true}),
         &client.run(&stamp(0xab)),
     );
+    // From level 2, a stamp from before the fixture's restore gets a replacement at the floor.
+    let number = if fixture.level() < 2 { 1001 } else { 1050 };
     assert_same_values(
         "the oldest stamp",
-        &json!({"order_id": oldest, "number": 1001, "replayed": false}),
+        &json!({"order_id": oldest, "number": number, "replayed": false}),
         &client.run(&stamp(0xff)),
     );
     for document in 1..unused {

@@ -34,6 +34,11 @@ const FOLDER: &str = "FOLDER";
 /// The members' stored addresses are on a loopback address that no other test uses, because a restored node still probes them.
 const STORED_HOST: &str = "127.44.0.1";
 
+/// Keys whose values depend on the date, the current leader or the guard's own calls.
+const CHANGING_KEYS: [&str; 4] = ["cursor", "last_used_at_ms", "refunded_today_idr", "term"];
+/// Keys whose values may be reworded.
+const MESSAGE_KEYS: [&str; 4] = ["explanation", "problem", "steps", "verified"];
+
 pub(crate) struct Fixture {
     pub(crate) folder: TempDir,
     pub(crate) answers: Answers,
@@ -168,16 +173,17 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     lines.push("key list".to_owned());
     lines.push(format!("events --limit {}", 3 * EVENTS_PER_ROUND + 2 * level_one::EVENTS_PER_ROUND));
     lines.extend(retries);
-    // `term` is the current leader's, and `verified` is a message.
-    let by_command = lines.into_iter().map(|line| (line.clone(), without("term", client.run(&line)))).collect();
+    let by_command = lines.into_iter().map(|line| (line.clone(), lasting(client.run(&line)))).collect();
     let members = client.run("member list").as_array().unwrap().clone();
     let members =
         members.iter().map(|row| json!({"node": row["node"], "peer": row["peer"], "client": row["client"]})).collect();
 
     let (export, target) = (folder.join("audit.jsonl"), folder.join(BACKUPS).display().to_string());
     client.run(&format!("audit export {}", export.display()));
-    let audit = without("verified", client.run(&format!("audit verify {}", export.display())));
+    let audit = lasting(client.run(&format!("audit verify {}", export.display())));
 
+    // The first verification of a backup marks it, which changes what both commands print.
+    client.run(&format!("backup verify {target}"));
     let mut list = || client.run(&format!("backup list {target}")).as_array().unwrap().clone();
     until("the archive is complete", || list().iter().all(|backup| backup["archived_through"] == audit["last_index"]));
     let backups = list();
@@ -187,15 +193,27 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     Answers { members, by_command, series, unpaid_order, audit, backups, verified_backups, level }
 }
 
-fn without(key: &str, mut answer: Value) -> Value {
-    if let Some(members) = answer.as_object_mut() {
-        members.remove(key);
-    }
+/// Leaves out the values that a later run may print differently.
+pub(super) fn lasting(mut answer: Value) -> Value {
+    remove_keys(&mut answer, &CHANGING_KEYS);
+    remove_keys(&mut answer, &MESSAGE_KEYS);
     answer
 }
 
+/// Removes these keys at every depth.
+pub(super) fn remove_keys(value: &mut Value, keys: &[&str]) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| remove_keys(item, keys)),
+        Value::Object(members) => {
+            members.retain(|key, _| !keys.contains(&key.as_str()));
+            members.values_mut().for_each(|member| remove_keys(member, keys));
+        }
+        _ => {}
+    }
+}
+
 /// RocksDB's `LOG` files describe the machine, and no node reads them. A socket cannot be archived.
-fn remove_transient_files(folder: &Path) {
+pub(super) fn remove_transient_files(folder: &Path) {
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
         if entry.path().is_dir() {
             remove_transient_files(&entry.path());

@@ -4,3 +4,4 @@ mod audit_export;
 mod backups;
 mod data_directories;
 mod fixture;
+mod level_two;

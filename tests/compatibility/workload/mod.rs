@@ -1,7 +1,10 @@
 //! Commands that create every kind of record and log entry. `json_output` and the fixture both run them.
 
 pub(crate) mod level_one;
+pub(crate) mod level_two;
 pub(crate) mod secure;
+
+use std::process::Command;
 
 use serde_json::{Deserializer, Value};
 
@@ -9,7 +12,7 @@ use crate::harness::{Cluster, until};
 use crate::support::contract::{ADVICE, Facts};
 use crate::support::json;
 
-/// Runs commands with `-o json` and collects the keys that they print.
+/// Runs commands with `-o json` in the cluster's folder, and collects the keys that they print.
 pub(crate) struct Client {
     pub(crate) cluster: Cluster,
     pub(crate) keys: Facts,
@@ -25,6 +28,11 @@ impl Client {
     /// Returns the path of a file in the cluster's folder, as an argument.
     pub(crate) fn file(&self, name: &str) -> String {
         self.cluster.path(name).display().to_string()
+    }
+
+    /// Copies a folder inside the cluster's.
+    pub(crate) fn copy(&self, from: &str, to: &str) {
+        assert!(Command::new("cp").args(["-R", &self.file(from), &self.file(to)]).status().unwrap().success());
     }
 
     /// Returns the arguments that configure a node, for the commands that work on its files.
@@ -50,13 +58,15 @@ impl Client {
             self.cluster.spawn_command(&words).wait();
         }
         let mut command = self.cluster.client();
+        command.current_dir(self.cluster.path(""));
         command.env("STAMPEDE_CONTEXTS_FILE", self.cluster.path(secure::CONTEXTS));
         let output = command.args(&words).args(["-o", "json", "--timeout", "60s"]).output().unwrap();
         let error = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(exit_code), "exit code of `stampede {line}`: {error}\n{ADVICE}");
 
         let is_name = |word: &&&str| !word.starts_with('-') && word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
-        let command = words.iter().take(2).take_while(is_name).copied().collect::<Vec<_>>().join(" ");
+        let depth = if words[0] == "portal" { 3 } else { 2 };
+        let command = words.iter().take(depth).take_while(is_name).copied().collect::<Vec<_>>().join(" ");
         let documents = Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<Value>, _>>();
         let mut documents = documents.unwrap_or_else(|error| panic!("`stampede {line}` printed no JSON: {error}\n{ADVICE}"));
         for document in &documents {

@@ -20,7 +20,7 @@ pub(crate) const FILES: [&str; 2] = ["certs", "keys"];
 pub(crate) const READS: [&str; 3] = ["key list", "serial-key status", "context list"];
 
 /// The certificates of a fixture must outlast the project.
-const LIFETIME: &str = "--valid-for 100years";
+pub(crate) const LIFETIME: &str = "--valid-for 100years";
 /// The rounds that rotate the serial key, each to a key that repeats the round's number.
 const ROUNDS: [u8; 2] = [2, 3];
 
@@ -44,6 +44,11 @@ pub(crate) fn configure(cluster: &mut Cluster) {
         format!("serials.more_key_files={}", keys.join(",")),
     ];
     cluster.tls_dir = Some(cluster.path("certs/admin-ops"));
+}
+
+/// The first series needs a node with one serial key.
+pub(crate) fn use_one_serial_key(cluster: &mut Cluster) {
+    cluster.settings.retain(|setting| !setting.starts_with("serials."));
 }
 
 /// Trades the first round on one cluster, and restores its backup into another with TLS. `start`

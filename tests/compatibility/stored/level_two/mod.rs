@@ -1,0 +1,176 @@
+//! What a release stored at feature level 2: its records, serial leases, encrypted backups,
+//! recovery receipts and stamped PDFs.
+
+mod fixture;
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+
+use self::fixture::{Answers, Outputs};
+use super::backups::kept_by_restore;
+use crate::gateways::Gateways;
+use crate::harness::until;
+use crate::receiver::Receiver;
+use crate::support::contract::ADVICE;
+use crate::support::json::assert_same_values;
+use crate::workload::Client;
+use crate::workload::level_two::documents::{STAMPED, Sealer};
+use crate::workload::level_two::refunds::{AS_CLERK, PENDING};
+use crate::workload::level_two::{self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds};
+
+#[test]
+fn a_released_node_starts_whole_and_carries_on() {
+    for (mut client, answers) in fixture::all() {
+        start(&mut client);
+        check_outputs(&mut client, &answers.reads);
+        check_outputs(&mut client, &answers.same_cluster);
+        credentials::check(&mut client);
+        check_claim_holds(&mut client);
+        check_lease_holds(&mut client);
+        check_waiting_events_are_sent(&mut client, &answers);
+        client.run("check invariants");
+        client.run("audit export audit.jsonl");
+        client.run("audit verify audit.jsonl");
+    }
+}
+
+#[test]
+fn a_released_refund_in_flight_is_not_paid_again() {
+    for (mut client, answers) in fixture::all() {
+        let gateways = Gateways::start();
+        let mut charge = refunds::charge("DANA");
+        charge.refunds.push(answers.pending_refund);
+        charge.refunds[0]["status"] = "SUCCEEDED".into();
+        gateways.books().charges.insert(PENDING.to_owned(), charge);
+        refunds::configure(&mut client.cluster, &gateways);
+        start(&mut client);
+        refunds::until_state(&mut client, PENDING, "paid");
+        assert_eq!(gateways.books().requests, []);
+    }
+}
+
+#[test]
+fn a_repeated_request_gives_the_released_pdf() {
+    for (mut client, _) in fixture::all() {
+        start(&mut client);
+        let sealer = Sealer::with_tls(&client.cluster);
+        for (name, arguments) in STAMPED {
+            let response = sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments}"), name);
+            assert_same_values(name, &json!({"replayed": true}), &response);
+            let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
+            let today = fs::read(client.file(name)).unwrap();
+            assert!(today == released, "{name} has other bytes than the release gave it\n{ADVICE}");
+        }
+    }
+}
+
+#[test]
+fn released_receipts_put_lost_writes_back() {
+    for (mut client, _) in fixture::all() {
+        client.cluster.wipe_disk(1);
+        recovery::restore(&mut client);
+        recovery::put_writes_back(&mut client);
+        client.run("check invariants");
+    }
+}
+
+#[test]
+fn released_encrypted_backups_and_the_export_verify_with_the_same_totals() {
+    for (mut client, answers) in fixture::all() {
+        check_outputs(&mut client, &answers.offline);
+    }
+}
+
+#[test]
+fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
+    // The first backup has the records in its archive, and the second in its tables.
+    for backup in [0, 1] {
+        for (mut client, answers) in fixture::all() {
+            let ceiling = newest_lease(&client)["series"][0]["ceiling"].clone();
+            adopt_leases(&client);
+            client.cluster.wipe_disk(1);
+            let id = answers.backups[backup]["id"].as_str().unwrap();
+            let restored = client.run(&format!("backup restore backups {id} {IDENTITY} {}", client.node_arguments(1)));
+            assert_same_values("backup restore", &json!({"gaps": [{"basis": "lease", "end_number": ceiling}]}), &restored);
+            level_two::start(&mut client);
+            client.run("init --wait");
+            client.run("recover finish --no-payouts");
+            for (line, released) in &answers.reads {
+                assert_same_values(line, &kept_by_restore(released), &client.run(line));
+            }
+            credentials::check(&mut client);
+            client.run("check invariants");
+        }
+    }
+}
+
+/// The node has other ports than its stored membership names.
+fn start(client: &mut Client) {
+    client.run(&format!("member set-address --offline {}", client.node_arguments(1)));
+    level_two::start(client);
+    client.cluster.until_leader();
+}
+
+fn check_outputs(client: &mut Client, outputs: &Outputs) {
+    for (line, released) in outputs {
+        assert_same_values(line, released, &client.run(line));
+    }
+}
+
+fn check_claim_holds(client: &mut Client) {
+    let settle = "refund settle bank/claimed --amount-idr 10000 --reference monday-1";
+    client.run_expecting(5, settle);
+    client.run(&format!("{settle} {AS_CLERK}"));
+}
+
+/// The folder that had the lease is gone, so the node sells only up to the released ceiling.
+fn check_lease_holds(client: &mut Client) {
+    level_two::buy(client, 30, 1);
+    let large_order = ["order", "place", "--series", "CPN", "--quantity", "2000", "--timeout", "1s"];
+    until("the order is refused", || {
+        let output = client.cluster.stampede(&large_order);
+        assert!(!output.status.success(), "an order passed the released ceiling\n{ADVICE}");
+        String::from_utf8_lossy(&output.stderr).contains("lease")
+    });
+    let target = &newest_lease(client)["target"];
+    let line = format!("backup abandon-leases {}", target.as_str().unwrap());
+    assert_same_values(&line, &json!({"abandoned": true, "target": target}), &client.run(&line));
+    client.run("order place --series CPN --quantity 2000");
+}
+
+fn check_waiting_events_are_sent(client: &mut Client, answers: &Answers) {
+    let receiver = Receiver::plain(|_| Some(200));
+    portals::set_endpoint(client, "shop", &receiver);
+    client.run("portal webhook enable shop");
+    client.run("portal webhook replay shop --failures");
+    let failed = &answers.reads["portal webhook failures shop"][0];
+    let events = answers.same_cluster["portal events"].as_array().unwrap();
+    let first = events.iter().position(|event| event["id"] == failed["id"]).unwrap();
+    for event in &events[first..] {
+        until(&format!("{event} is sent"), || receiver.ids(200, 0).contains(event["id"].as_str().unwrap()));
+    }
+}
+
+fn newest_lease_file(client: &Client) -> PathBuf {
+    let files = fs::read_dir(client.file("backups/leases")).unwrap().map(|entry| entry.unwrap().path());
+    files.filter(|file| file.extension().is_some_and(|extension| extension == "json")).max().unwrap()
+}
+
+fn newest_lease(client: &Client) -> Value {
+    serde_json::from_slice(&fs::read(newest_lease_file(client)).unwrap()).unwrap()
+}
+
+/// A restore distrusts the ceilings in a copy of a target. This makes the unpacked folder the
+/// original, by giving its newest record this address and the next revision, as a move would.
+fn adopt_leases(client: &Client) {
+    let file = newest_lease_file(client);
+    let lease = newest_lease(client);
+    let text = fs::read_to_string(&file).unwrap();
+    let text = text.replace(lease["target"].as_str().unwrap(), &format!("{}#", client.file("backups")));
+    let revision = lease["revision"].as_u64().unwrap();
+    let text = text.replace(&format!(r#""revision": {revision}"#), &format!(r#""revision": {}"#, revision + 1));
+    let text = text.replace(lease["checksum"].as_str().unwrap(), "none");
+    fs::write(file, text.replacen("none", &blake3::hash(text.as_bytes()).to_hex(), 1)).unwrap();
+}

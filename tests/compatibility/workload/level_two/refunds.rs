@@ -1,0 +1,97 @@
+//! Refunds in every state: claims, bounces, disputes, approvals, and attempts at a mock gateway.
+
+use std::fs;
+
+use stampede::proto::v1::RequestPayoutLinkRequest;
+use stampede::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
+
+use super::{Client, buy, order};
+use crate::gateways::{API_KEY, Charge, Fate, Gateways};
+use crate::harness::{Cluster, until};
+use crate::workload::secure;
+
+/// The payment whose refund Xendit has accepted and not yet paid.
+pub(crate) const PENDING: &str = "py-pending";
+pub(crate) const AS_CLERK: &str = "--tls-dir certs/clerk-ani";
+/// The number of the order that all these payments pay a second time.
+const ORDER: u8 = 20;
+
+pub(crate) fn configure(cluster: &mut Cluster, gateways: &Gateways) {
+    fs::write(cluster.path("xendit.key"), API_KEY).unwrap();
+    cluster.settings.extend([
+        format!("gateways.xendit_api_key_file={}", cluster.path("xendit.key").display()),
+        format!("gateways.xendit_api_address={}", gateways.address),
+        "refunds.retry_interval=200ms".to_owned(),
+    ]);
+}
+
+/// Returns commands that are safe to repeat.
+pub(super) fn pay_by_hand(client: &mut Client) -> Vec<String> {
+    let order = buy(client, ORDER, 1);
+    let pay = |id: &str, amount: u32| format!("order pay {order} --gateway bank --payment-id {id} --amount-idr {amount}");
+    for id in ["claimed", "unclaimed", "bounced", "disputed", "reinstated"] {
+        client.run(&pay(id, 10_000));
+    }
+    client.run(&format!("refund claim bank/claimed --batch monday {AS_CLERK}"));
+    client.run("refund claim bank/unclaimed");
+    client.run("refund unclaim bank/unclaimed --yes");
+    client.run("refund settle bank/bounced --amount-idr 10000 --reference returned");
+    client.run("payment reverse bank/reinstated --kind chargeback --reference won --yes");
+    client.run("payment dispute bank/disputed --reference open");
+    client.run("settings set --second-clerk-above-idr 1000000");
+    for id in ["approved", "only-approved"] {
+        client.run(&format!("{} --approve {AS_CLERK}", pay(id, 2_000_000)));
+    }
+    let repeatable = vec![
+        "refund bounce bank/bounced --reference returned --yes".to_owned(),
+        "payment reinstate bank/reinstated --reference won --yes".to_owned(),
+        pay("approved", 2_000_000),
+    ];
+    for line in &repeatable {
+        client.run(line);
+    }
+    repeatable
+}
+
+pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
+    client.run("settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr 900000 --yes");
+    let rejected = Fate::Error(400, "INELIGIBLE_TRANSACTION");
+    for (id, method, fates, state) in [
+        (PENDING, "DANA", vec![Fate::Answered("PENDING")], "in_flight"),
+        ("py-failed-once", "DANA", vec![Fate::Answered("FAILED")], "paid"),
+        ("py-rejected", "DANA", vec![rejected], "needs_destination"),
+        ("py-retried", "DANA", vec![rejected], "needs_destination"),
+        ("py-paid-link", "BCA_VIRTUAL_ACCOUNT", vec![], "needs_destination"),
+        ("py-open-link", "BCA_VIRTUAL_ACCOUNT", vec![], "needs_destination"),
+    ] {
+        gateways.books().charges.insert(id.to_owned(), charge(method));
+        gateways.books().fates.insert(id.to_owned(), fates.into());
+        client.run(&format!("order pay {} --gateway xendit --payment-id {id} --amount-idr 10000", order(ORDER)));
+        until_state(client, id, state);
+    }
+    client.run("refund retry xendit/py-retried");
+    until_state(client, "py-retried", "paid");
+
+    request_link(&client.cluster, "py-paid-link");
+    request_link(&client.cluster, "py-open-link");
+    gateways.books().links[0]["status"] = "COMPLETED".into();
+    until_state(client, "py-paid-link", "paid");
+}
+
+/// Returns a payment as the gateway's books have it.
+pub(crate) fn charge(method: &'static str) -> Charge {
+    Charge { order: order(ORDER), amount: 10_000, method, status: None, refunds: Vec::new() }
+}
+
+pub(crate) fn until_state(client: &mut Client, id: &str, state: &str) {
+    let line = format!("payment get xendit/{id}");
+    until(&format!("the refund of {id} is {state}"), || client.run(&line)["refund_state"] == state);
+}
+
+fn request_link(cluster: &Cluster, id: &str) {
+    let request =
+        RequestPayoutLinkRequest { gateway: "xendit".into(), payment_id: id.into(), email: "budi@buyer.example".into() };
+    secure::call(cluster, &cluster.client_address(1), async |channel| {
+        PayoutLinkServiceClient::new(channel).request_payout_link(request).await
+    });
+}
