@@ -23,10 +23,13 @@ nodes = [
 [commands]
 kill = ["true", "{unit}"]
 start = ["true", "{unit}"]
+stop = ["true", "{unit}"]
 pause = ["true", "{unit}"]
 resume = ["true", "{unit}"]
 cut = ["true", "{from}", "{to.unit}"]
 heal = ["true", "{from}", "{to.unit}"]
+impair = ["true", "{from}", "{to.unit}", "{netem}", "{seconds}"]
+restore = ["true", "{from}", "{to.unit}"]
 "#;
 
 /// The keys of a secure cluster.

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::support::json::assert_same_values;
-use crate::tool;
+use crate::{feature_drills, tool};
 
 /// The part of a verdict that follows from the evidence alone: no wording, and no duration of the check itself.
 fn outcome(verdict: &Value) -> Value {
@@ -66,5 +66,24 @@ fn a_released_drill_is_exported_with_the_calls_that_its_verdict_counted() {
         assert!(
             lines.iter().any(|line| line["type"] == "fault" && line["kind"] == "kill-leader" && line["stage"] == "effective")
         );
+    }
+}
+
+#[test]
+fn a_released_drill_of_each_feature_reads_back_and_gets_the_same_verdict_again() {
+    for drills in feature_drills::released() {
+        let folder = drills.path();
+        for run in feature_drills::runs(folder) {
+            let verdict = folder.join(&run).join("verdict.json");
+            let released = tool::read_json(&verdict);
+            let show = format!("show {run}");
+            assert_same_values(&show, &json!({"verdict": released}), &tool::json(folder, &show));
+
+            std::fs::remove_file(&verdict).unwrap();
+            let recheck = format!("recheck {run}");
+            let output = tool::run(folder, &recheck);
+            assert!(verdict.exists(), "`{recheck}` wrote no verdict: {output:?}");
+            assert_same_values(&recheck, &outcome(&released), &outcome(&tool::read_json(&verdict)));
+        }
     }
 }

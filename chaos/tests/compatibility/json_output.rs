@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::contract::Facts;
 use crate::support::json;
-use crate::tool;
+use crate::{feature_drills, tool};
 
 fn keys_after_recheck(folder: &Path) -> Facts {
     tool::run(folder, "recheck run");
@@ -43,5 +43,24 @@ fn released_keys_are_printed() {
         today.extend(json::keys("diff", &tool::json(held.path(), &format!("diff run {}/run", violated.path().display()))));
         today.extend(rare_keys(violated.path()));
     }
+    today.extend(json::keys("scenarios", &tool::json(Path::new("."), "scenarios")));
     json::check_keys("json-output.txt", &today);
+}
+
+#[test]
+fn released_keys_are_exported() {
+    let mut today = Facts::new();
+    let mut export = |folder: &Path, run: &str| {
+        for line in tool::succeed(folder, &format!("export {run}")).lines() {
+            let line: Value = serde_json::from_str(line).unwrap();
+            today.extend(json::keys(line["type"].as_str().unwrap(), &line));
+        }
+    };
+    for drill in tool::released_drills() {
+        export(drill.path(), "run");
+    }
+    for drills in feature_drills::released() {
+        feature_drills::runs(drills.path()).iter().for_each(|run| export(drills.path(), run));
+    }
+    json::check_keys("export.txt", &today);
 }

@@ -12,6 +12,7 @@ mod cluster_files;
 mod commands;
 mod drill_folders;
 mod exit_codes;
+mod feature_drills;
 mod json_output;
 mod live_run;
 mod rust_generics;

@@ -2,15 +2,27 @@
 
 use std::fs;
 
-use serde::de::value::Error;
-use serde::de::{DeserializeOwned, Deserializer, Error as _, Visitor};
+use serde::de::value::{Error, MapDeserializer};
+use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
 use stampede_chaos::scenario::{self, BUILT_IN, CrashPoint};
 
 use crate::support::contract::{self, Facts};
 use crate::tool;
 
 /// A deserializer that reads nothing. It notes the field or variant names that a type accepts, aliases included.
-struct AcceptedNames<'a>(&'a mut &'static [&'static str]);
+struct AcceptedNames<'a> {
+    /// The keys that lead to the table whose names are wanted.
+    path: &'a [&'a str],
+    names: &'a mut &'static [&'static str],
+}
+
+impl IntoDeserializer<'_> for AcceptedNames<'_> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
 
 impl<'de> Deserializer<'de> for AcceptedNames<'_> {
     type Error = Error;
@@ -20,24 +32,42 @@ impl<'de> Deserializer<'de> for AcceptedNames<'_> {
     }
 
     fn deserialize_struct<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
-        *self.0 = names;
+        if let [key, path @ ..] = self.path {
+            let table = AcceptedNames { path, names: self.names };
+            return visitor.visit_map(MapDeserializer::new([(*key, table)].into_iter()));
+        }
+        *self.names = names;
         self.deserialize_any(visitor)
     }
 
     fn deserialize_enum<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
-        *self.0 = names;
+        *self.names = names;
         self.deserialize_any(visitor)
     }
 
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_some(self)
+    }
+
     serde::forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct newtype_struct seq
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf unit unit_struct newtype_struct seq
         tuple tuple_struct map identifier ignored_any
     }
 }
 
 fn names<T: DeserializeOwned>(prefix: &str) -> Vec<String> {
+    names_at::<T>(&[], prefix)
+}
+
+/// For a private type, which only its place in a scenario can name.
+fn private_names(prefix: &str) -> Vec<String> {
+    let path: Vec<_> = prefix.trim_end_matches(['.', ' ', '=']).split('.').collect();
+    names_at::<scenario::Scenario>(&path, prefix)
+}
+
+fn names_at<T: DeserializeOwned>(path: &[&str], prefix: &str) -> Vec<String> {
     let mut names: &[&str] = &[];
-    let _no_input = T::deserialize(AcceptedNames(&mut names));
+    let _no_input = T::deserialize(AcceptedNames { path, names: &mut names });
     names.iter().map(|name| format!("{prefix}{name}")).collect()
 }
 
@@ -75,6 +105,15 @@ fn released_keys_and_values_are_accepted() {
         names::<scenario::Alerts>("alerts."),
         names::<scenario::Disaster>("disaster."),
         names::<scenario::DisasterKind>("disaster.kind = "),
+        private_names("disaster.complication = "),
+        private_names("calls."),
+        private_names("documents."),
+        private_names("documents.shares."),
+        private_names("portals."),
+        private_names("portals.flood."),
+        private_names("portals.webhooks."),
+        private_names("refunds."),
+        private_names("refunds.shares."),
     ];
     contract::check("scenario-keys.txt", &today.into_iter().flatten().collect());
 }
