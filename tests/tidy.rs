@@ -7,7 +7,6 @@ mod tidy {
     mod layers;
     mod links;
     mod log_events;
-    mod sizes;
     mod source;
     mod wording;
 }
