@@ -46,10 +46,13 @@ fn applied_per_second(commands: u32, order_id: fn() -> Uuid) -> f64 {
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     runtime.block_on(async {
         ledger.apply(vec![entry(0, vec![open_series()])]).await.expect("applied");
-        let (mut index, mut applied, mut spent) = (1, 0, Duration::ZERO);
+        let mut index = 1;
+        let mut applied = 0;
+        let mut spent = Duration::ZERO;
         while spent < WINDOW {
             let (orders, payments) = orders_and_payments(commands, order_id);
-            let (orders, payments) = (vec![entry(index, orders)], vec![entry(index + 1, payments)]);
+            let orders = vec![entry(index, orders)];
+            let payments = vec![entry(index + 1, payments)];
             let started = Instant::now();
             // Apply them separately, as with real buyers, so that a payment reads its order from
             // the ledger and not from its own batch.

@@ -62,7 +62,8 @@ fn main() -> ExitCode {
     if !std::env::args().any(|argument| argument == "--bench") {
         return ExitCode::SUCCESS;
     }
-    let (parts, Machine { cpu, cores, file_system }) = (Arguments::parse().parts, Machine::this());
+    let parts = Arguments::parse().parts;
+    let Machine { cpu, cores, file_system } = Machine::this();
     println!("three servers and the client on {cores} cores ({cpu}) and {file_system}, fsync on\n");
     match parts.into_iter().try_for_each(run) {
         Ok(()) => ExitCode::SUCCESS,
@@ -80,7 +81,8 @@ fn run(part: Part) -> Result<(), BenchError> {
         _ => Builder::new_current_thread(),
     };
     runtime.enable_all().build()?.block_on(async {
-        let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        let mut terminate = signal(SignalKind::terminate())?;
         // Dropping the measurement stops its servers and deletes their data.
         tokio::select! {
             result = Box::pin(measure(part)) => result,

@@ -52,7 +52,8 @@ pub fn portal_events(
 ) -> Result<Vec<crate::proto::v1::Event>, StorageError> {
     let reader =
         crate::transport::portals::events::Reader { feed: std::sync::Arc::default(), view: view.of_ledger(drill), drill };
-    let (mut events, mut from) = (Vec::new(), Some(FeedPosition::start_of(0)));
+    let mut events = Vec::new();
+    let mut from = Some(FeedPosition::start_of(0));
     while let Some(page) = from.map(|from| reader.page(from, page_size, |_| true)).transpose()? {
         events.extend(page.events.iter().map(|(_, event)| event.message.clone()));
         from = page.has_more.then_some(page.next);

@@ -59,7 +59,10 @@ impl Etcd {
         let log_path = etcd.folder.path().join("log");
         let log = File::create(&log_path)?;
         for member in 0..3 {
-            let (name, client, peer, mut command) = (format!("m{member}"), url(member), url(3 + member), program());
+            let name = format!("m{member}");
+            let client = url(member);
+            let peer = url(3 + member);
+            let mut command = program();
             command.args(["--name", &name, "--initial-cluster", &cluster, "--data-dir"]).arg(etcd.folder.path().join(&name));
             command.args(["--listen-client-urls", &client, "--advertise-client-urls", &client]);
             command.args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer]);
@@ -122,7 +125,8 @@ impl Servers for Etcd {
     async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
         let connections = self.at_leader(callers).await?;
         closed_loop(callers, 1, plan, |caller| {
-            let (connection, mut random) = (&connections[caller % connections.len()], SmallRng::seed_from_u64(caller as u64));
+            let connection = &connections[caller % connections.len()];
+            let mut random = SmallRng::seed_from_u64(caller as u64);
             async move || {
                 let read = RangeRequest { key: key(ORDERS, random.random_range(numbers.clone())), ..RangeRequest::default() };
                 BenchError::check_issued(1, call::<RangeResponse>(connection, RANGE, &read).await?.count)

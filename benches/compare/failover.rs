@@ -25,8 +25,12 @@ pub async fn pause<M: Message>(
     let write = async |nth: usize, is_after_kill: bool| {
         followers[nth % followers.len()].call::<()>(method, &new_write()).await.map(|()| is_after_kill)
     };
-    let (mut arrivals, mut in_flight) = (tokio::time::interval(ARRIVAL), FuturesUnordered::new());
-    let (mut sent, mut acknowledged, mut last, mut longest) = (0, 0, Instant::now(), Duration::ZERO);
+    let mut arrivals = tokio::time::interval(ARRIVAL);
+    let mut in_flight = FuturesUnordered::new();
+    let mut sent = 0;
+    let mut acknowledged = 0;
+    let mut last = Instant::now();
+    let mut longest = Duration::ZERO;
     while last.elapsed() < TIME_MAX {
         tokio::select! {
             _ = arrivals.tick() => {
@@ -35,7 +39,9 @@ pub async fn pause<M: Message>(
             }
             Some(result) = in_flight.next() => {
                 let Ok(is_after_kill) = result else { continue };
-                (acknowledged, longest, last) = (acknowledged + 1, longest.max(last.elapsed()), Instant::now());
+                acknowledged = acknowledged + 1;
+                longest = longest.max(last.elapsed());
+                last = Instant::now();
                 // Only a new leader can have committed this write.
                 if is_after_kill {
                     return Ok(longest);

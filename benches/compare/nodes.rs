@@ -76,7 +76,8 @@ impl Ledger for Cluster {
 pub async fn failover_pause() -> Result<Duration, BenchError> {
     let mut cluster = Cluster::start().await;
     cluster.caught_up().await;
-    let (leader, mut followers) = (cluster.leader().await, Vec::new());
+    let leader = cluster.leader().await;
+    let mut followers = Vec::new();
     for node in cluster.nodes().filter(|node| *node != leader) {
         followers.extend(cluster.connections(node, "portal", 1).await?);
     }

@@ -24,7 +24,8 @@ pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
     let rows = panels.len().div_ceil(COLUMNS).max(1);
     let height = PANEL_HEIGHT * u32::try_from(rows).expect("a few panels");
     results::save(name, report, height + FOOTER_HEIGHT, |area| {
-        let ((grid, footer), Machine { cpu, cores, .. }) = (area.split_vertically(height), &report.machine);
+        let (grid, footer) = area.split_vertically(height);
+        let Machine { cpu, cores, .. } = &report.machine;
         let note = format!("Bars are medians, lines are ranges. Three servers and the client share {cores} cores ({cpu}).");
         footer.draw_text(&note, &LABEL.into(), (16, 6))?;
         grid.split_evenly((rows, COLUMNS)).iter().zip(&panels).try_for_each(|(area, panel)| draw(area, panel))
@@ -47,11 +48,13 @@ fn draw(area: &Area, panel: &Panel) -> Drawn {
     area.draw_text(&panel.title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 16))?;
     let longest = panel.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max);
     let chart = ChartBuilder::on(&area.margin(40, 10, 105, 75)).build_cartesian_2d(0.0..longest, 2.5..-0.5)?;
-    let (plot, label) = (chart.plotting_area(), |side| TextStyle::from(LABEL).pos(Pos::new(side, VPos::Center)));
+    let plot = chart.plotting_area();
+    let label = |side| TextStyle::from(LABEL).pos(Pos::new(side, VPos::Center));
     for (y, (system, samples)) in (0..).map(f64::from).zip(&panel.samples) {
         let values = || samples.iter().copied();
-        let (least, middle, most) =
-            (values().fold(longest, f64::min), median(values()).unwrap_or_default(), values().fold(0.0, f64::max));
+        let least = values().fold(longest, f64::min);
+        let middle = median(values()).unwrap_or_default();
+        let most = values().fold(0.0, f64::max);
         plot.draw(&Rectangle::new([(0.0, y - 0.38), (middle, y + 0.38)], COLOURS[*system as usize].filled()))?;
         plot.draw(&PathElement::new([(least, y), (most, y)], BLACK))?;
         plot.draw(&(EmptyElement::at((0.0, y)) + Text::new(system.name(), (-8, 0), label(HPos::Right))))?;

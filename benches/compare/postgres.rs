@@ -88,7 +88,8 @@ impl Postgres {
         let log = File::create(&log_path)?;
         let with_log = |error| BenchError::failed("starting PostgreSQL", format!("{error}\n{}", process::log_tail(&log_path)));
         for (server, name) in SERVERS.into_iter().enumerate() {
-            let (port, connections) = (postgres.ports[server].to_string(), (callers + SPARE_CONNECTIONS).to_string());
+            let port = postgres.ports[server].to_string();
+            let connections = (callers + SPARE_CONNECTIONS).to_string();
             let mut command = postgres.as_owner(program("postgres"), &["-D", name, "-p", &port, "-N", &connections]);
             command.arg(format!("--primary_conninfo={} application_name={name}", postgres.address(0)));
             command.args(SETTINGS.map(|setting| format!("--{setting}")));
@@ -142,7 +143,8 @@ impl Postgres {
     }
 
     async fn pgbench(&self, script: &str, callers: usize, size: usize, plan: Plan) -> Result<Window, BenchError> {
-        let (script_path, logs) = (self.folder.path().join("script.sql"), TempDir::new()?);
+        let script_path = self.folder.path().join("script.sql");
+        let logs = TempDir::new()?;
         fs::write(&script_path, script)?;
         let limit = match plan {
             Plan::Time { .. } => format!("--time={}", plan.length().as_secs() + callers as u64 / CONNECTS_PER_SECOND),

@@ -77,7 +77,8 @@ struct Ratio {
 
 impl Ratio {
     fn new(name: &str, against: &str, ours: &Row, other: &Row, target: Option<f64>) -> Self {
-        let (per_second, against_per_second) = (ours.median.per_second, other.median.per_second);
+        let per_second = ours.median.per_second;
+        let against_per_second = other.median.per_second;
         let ratio = per_second / against_per_second;
         let met = target.map(|target| ratio >= target);
         Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio, target, met }
@@ -150,7 +151,9 @@ impl Report {
             println!("{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio {ratio:.2}{target}");
         }
         for (system, Pauses { median_ms, pauses_ms }) in &self.failover {
-            let (name, kills, max) = (system.name(), pauses_ms.len(), pauses_ms.iter().copied().fold(0.0, f64::max));
+            let name = system.name();
+            let kills = pauses_ms.len();
+            let max = pauses_ms.iter().copied().fold(0.0, f64::max);
             println!("failover pause of {name}: median {median_ms:.0} ms, maximum of {kills} kills {max:.0} ms");
         }
     }

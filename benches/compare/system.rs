@@ -145,12 +145,15 @@ async fn with_costs(
     servers.settle().await?;
     let server_cpu = || process::cpu_time_with_children(&servers.pids());
     let client_cpu = || process::cpu_time(std::process::id());
-    let (bytes_before, server_before, client_before) = (machine::bytes_written(), server_cpu(), client_cpu());
+    let bytes_before = machine::bytes_written();
+    let server_before = server_cpu();
+    let client_before = client_cpu();
     let window = run.await?;
     let client = client_cpu() - client_before;
     // A server that has fallen behind still owes its share of the cost.
     servers.settle().await?;
-    let (server, bytes) = (server_cpu().saturating_sub(server_before), machine::bytes_written() - bytes_before);
+    let server = server_cpu().saturating_sub(server_before);
+    let bytes = machine::bytes_written() - bytes_before;
     if window.per_second().is_nan() {
         return Err(BenchError::Setting { name: "BENCH_SECONDS", cause: format!("{load} ended during its warm-up") });
     }

@@ -88,7 +88,8 @@ impl Growth {
     async fn fill(&mut self, until: u64) -> Result<(), BenchError> {
         println!("    orders   orders/s    p50 ms    p99 ms  memory MiB  disk MiB (of the largest node)");
         while self.report.orders() < until {
-            let (cluster, before) = (&self.cluster, self.report.orders());
+            let cluster = &self.cluster;
+            let before = self.report.orders();
             let window = self.sell(self.step.min(until - before)).await?;
             let memory: Vec<_> = cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
             let sample = Sample {

@@ -55,7 +55,8 @@ pub async fn open_small_account(cluster: &Cluster) -> Result<(), BenchError> {
 
 /// Returns the median time in seconds, including the start of the program.
 pub async fn list_small_account(cluster: &Cluster) -> Result<f64, BenchError> {
-    let (start, mut seconds) = (Instant::now(), Vec::new());
+    let start = Instant::now();
+    let mut seconds = Vec::new();
     while seconds.len() < LISTS && start.elapsed() < LISTS_TIME {
         let list = process::run(command(cluster, &["order", "list", "--account", SMALL_ACCOUNT])).await?;
         BenchError::check_issued(SMALL_ACCOUNT_ORDERS, list.json()?.as_array().map_or(0, Vec::len) as u64)?;
@@ -71,7 +72,8 @@ pub async fn check_invariants(cluster: &Cluster) -> Result<Check, BenchError> {
 
 /// Times a snapshot on the leader.
 pub async fn snapshot(cluster: &Cluster) -> Result<Duration, BenchError> {
-    let (mut admin, begun) = (cluster.admin(cluster.leader().await), Instant::now());
+    let mut admin = cluster.admin(cluster.leader().await);
+    let begun = Instant::now();
     while let Err(status) = admin.trigger_snapshot(TriggerSnapshotRequest {}).await {
         // The snapshot continues after a call's deadline, and the next call waits for it.
         if status.code() != Code::DeadlineExceeded || begun.elapsed() > SNAPSHOT_TIME_MAX {
@@ -83,11 +85,13 @@ pub async fn snapshot(cluster: &Cluster) -> Result<Duration, BenchError> {
 
 /// Deletes a follower's data, and replaces it under a moderate load.
 pub async fn replace_follower(cluster: &mut Cluster) -> Result<Replace, BenchError> {
-    let (buyers, node) = (cluster.buyers(1).await?, cluster.leader().await % 3 + 1);
+    let buyers = cluster.buyers(1).await?;
+    let node = cluster.leader().await % 3 + 1;
     let before = buyers.unary(MODERATE_CALLERS, Plan::lasting(BASELINE)).await?;
     cluster.lose_disk(node);
     println!("replacing node {node}");
-    let (begun, is_over) = (Instant::now(), Cell::new(false));
+    let begun = Instant::now();
+    let is_over = Cell::new(false);
     let replacing = async {
         replace(cluster, node).await?;
         is_over.set(true);
@@ -113,7 +117,8 @@ async fn replace(cluster: &mut Cluster, node: u64) -> Result<(), BenchError> {
     let arguments = ["member", "replace", &node.to_string(), "--with", &cluster.peer_address(node), "--confirm", "bench"];
     let mut command = tokio::process::Command::from(command(cluster, &arguments));
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
-    let (mut lines, mut messages) = (BufReader::new(child.stderr.take().expect("piped")).lines(), Vec::new());
+    let mut lines = BufReader::new(child.stderr.take().expect("piped")).lines();
+    let mut messages = Vec::new();
     loop {
         // The command would wait an hour for a node that has exited.
         cluster.assert_running();

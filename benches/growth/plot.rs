@@ -20,7 +20,8 @@ pub fn save(report: &Report) -> Result<(), BenchError> {
 
 fn draw(area: &Area, title: &str, report: &Report, value: fn(&Sample) -> f64) -> Drawn {
     area.draw_text(title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 14))?;
-    let (orders, highest) = (report.orders().max(1) as f64, report.samples.iter().map(value).fold(1.0, f64::max));
+    let orders = report.orders().max(1) as f64;
+    let highest = report.samples.iter().map(value).fold(1.0, f64::max);
     let mut chart = ChartBuilder::on(&area.margin(40, 4, 10, 50))
         .x_label_area_size(42)
         .y_label_area_size(70)

@@ -40,7 +40,8 @@ impl Buyers {
     pub async fn unary(&self, callers: usize, plan: Plan) -> Result<Window, BenchError> {
         let load = closed_loop(callers, 1, plan, |caller| {
             let (portal, clerk) = self.connections(caller);
-            let (mut order, mut payment) = (orders::template(self.account), orders::payment(""));
+            let mut order = orders::template(self.account);
+            let mut payment = orders::payment("");
             async move || {
                 Ids::Ordered.assign(orders::reserve(1).start, &mut order, &mut payment);
                 self.retry("an order", async || portal.call(orders::PLACE_ORDER, &order).await).await?;
@@ -72,7 +73,8 @@ impl Buyers {
         send: impl AsyncFn(&Connection, &v1::SubmitBatchRequest) -> Result<BatchResponse, Status>,
     ) -> Result<Window, BenchError> {
         let load = closed_loop(callers, size, plan, |caller| {
-            let ((portal, clerk), send) = (self.connections(caller), &send);
+            let (portal, clerk) = self.connections(caller);
+            let send = &send;
             let mut batches = Batches::new(caller, size, self.account);
             async move || {
                 batches.renew(ids);
@@ -86,7 +88,8 @@ impl Buyers {
     /// Linearizable reads of issued orders, picked at random from `numbers`.
     pub async fn reads(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
         let load = closed_loop(callers, 1, plan, |caller| {
-            let (portal, mut random) = (self.connections(caller).0, SmallRng::seed_from_u64(caller as u64));
+            let portal = self.connections(caller).0;
+            let mut random = SmallRng::seed_from_u64(caller as u64);
             let mut read =
                 v1::GetOrderRequest { order_id: String::new(), consistency: v1::ReadConsistency::Linearizable.into() };
             async move || {

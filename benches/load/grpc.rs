@@ -69,7 +69,8 @@ impl Connection {
         let (response, mut body) =
             self.0.clone().ready().await?.send_request(request.body(()).expect("valid headers"), false)?;
         body.send_data(json, true)?;
-        let ((head, mut body), mut bytes) = (response.await?.into_parts(), Vec::new());
+        let (head, mut body) = response.await?.into_parts();
+        let mut bytes = Vec::new();
         while let Some(chunk) = body.data().await.transpose()? {
             body.flow_control().release_capacity(chunk.len())?;
             bytes.extend_from_slice(&chunk);

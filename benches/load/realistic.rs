@@ -71,7 +71,8 @@ async fn send(connection: &Connection, api: Api, batch: &v1::SubmitBatchRequest)
 impl Buyers {
     /// Places the orders that [`Self::sales`] pays first.
     pub async fn place_unpaid(&self) -> Result<Unpaid, BenchError> {
-        let (unpaid, mut batch) = (Unpaid::default(), Batches::new(0, FILL_BATCH_ORDERS, "").orders);
+        let unpaid = Unpaid::default();
+        let mut batch = Batches::new(0, FILL_BATCH_ORDERS, "").orders;
         for _ in 0..PAYMENT_LAG_ORDERS / FILL_BATCH_ORDERS as u64 {
             self.place(self.connections(0).0, Api::Grpc, &mut batch, &unpaid).await?;
         }
@@ -95,7 +96,8 @@ impl Buyers {
         plan: Plan,
     ) -> Result<Window, BenchError> {
         let load = closed_loop(callers, size, plan, |caller| {
-            let ((portal, clerk), mut batches) = (self.connections(caller), Batches::new(caller, size, ""));
+            let (portal, clerk) = self.connections(caller);
+            let mut batches = Batches::new(caller, size, "");
             async move || {
                 self.place(portal, api, &mut batches.orders, unpaid).await?;
                 assign(&mut batches.payments, unpaid.0.borrow_mut().drain(..size));
@@ -123,7 +125,8 @@ impl Buyers {
     pub async fn stampings(&self, issued: &Range<u64>, callers: usize, plan: Plan) -> Result<Window, BenchError> {
         let next = &Cell::new(0);
         let load = closed_loop(callers, 1, plan, |caller| {
-            let (portal, mut stamp) = (self.connections(caller).0, v1::StampFromAccountRequest::default());
+            let portal = self.connections(caller).0;
+            let mut stamp = v1::StampFromAccountRequest::default();
             async move || {
                 let number = next.replace(next.get() + 1);
                 write_account(&mut stamp.account_id, issued.start + number / STAMPS_PER_ORDER);

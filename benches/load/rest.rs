@@ -31,7 +31,8 @@ pub async fn submit(connection: &Connection, commands: &[v1::Command]) -> Result
         Some(Command::PlaceOrder(_)) => ("place_order", "http://localhost/v1/orders", r#""expires_at_ms":"#),
         _ => ("record_payment", "http://localhost/v1/payments", r#""outcome":"applied""#),
     };
-    let (mut json, is_batch) = (String::with_capacity(200 * commands.len()), commands.len() > 1);
+    let mut json = String::with_capacity(200 * commands.len());
+    let is_batch = commands.len() > 1;
     for (at, command) in commands.iter().filter_map(|it| it.command.as_ref()).enumerate() {
         if is_batch {
             json.extend([if at == 0 { r#"{"commands":[{""# } else { r#"},{""# }, kind, r#"":"#]);

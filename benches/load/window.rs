@@ -56,7 +56,8 @@ impl Window {
     pub fn of(passes: &[Range<Duration>], size: usize, warm_up: Duration) -> Self {
         let mut window = Self { completed: (passes.len() * size) as u64, ..Self::default() };
         for pass in passes.iter().filter(|pass| pass.end > warm_up) {
-            let (latency, since_warm_up) = (pass.end - pass.start, pass.end - warm_up);
+            let latency = pass.end - pass.start;
+            let since_warm_up = pass.end - warm_up;
             window.measured += size as f64 * since_warm_up.div_duration_f64(latency).min(1.0);
             window.length = window.length.max(since_warm_up);
             window.latencies.push(latency);
@@ -98,13 +99,15 @@ pub async fn closed_loop<P: AsyncFnMut() -> Result<(), BenchError>>(
     plan: Plan,
     make: impl Fn(usize) -> P,
 ) -> Result<Window, BenchError> {
-    let (start, begun) = (Instant::now(), Cell::new(0));
+    let start = Instant::now();
+    let begun = Cell::new(0);
     let may_begin = |now| match plan {
         Plan::Time { warm_up, length } => now < warm_up + length,
         Plan::Orders(orders) => begun.replace(begun.get() + size as u64) < orders,
     };
     let caller = async |mut pass: P| {
-        let (mut passes, mut now) = (Vec::new(), start.elapsed());
+        let mut passes = Vec::new();
+        let mut now = start.elapsed();
         while may_begin(now) {
             pass().await?;
             let end = start.elapsed();

@@ -23,17 +23,21 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
     // Compactions of the bulk load would slow the baseline down.
     tokio::time::sleep(BASELINE).await;
     let leader = cluster.leader().await;
-    let (buyers, follower) = (cluster.buyers(IN_FLIGHT).await?, leader % 3 + 1);
-    let (target, admin) = (cluster.path("backups"), cluster.admin_address(follower));
+    let buyers = cluster.buyers(IN_FLIGHT).await?;
+    let follower = leader % 3 + 1;
+    let target = cluster.path("backups");
+    let admin = cluster.admin_address(follower);
     let create = ["backup", "create", &target, "--admin", &admin];
 
     let mut without = buyers.unary(IN_FLIGHT, Plan::lasting(BASELINE)).await?;
-    let (backing_up, mut during) = (tokio::spawn(run(&create)), Window::default());
+    let backing_up = tokio::spawn(run(&create));
+    let mut during = Window::default();
     while !backing_up.is_finished() {
         during.extend(buyers.unary(IN_FLIGHT, Plan::lasting(STEP)).await?);
     }
     let finished = backing_up.await.expect("the backup ends")?;
-    let (took, backup) = (finished.took, finished.json()?);
+    let took = finished.took;
+    let backup = finished.json()?;
     without.extend(buyers.unary(IN_FLIGHT, Plan::lasting(BASELINE)).await?);
     let gib = backup["size_bytes"].as_f64().unwrap_or_default() / f64::from(1 << 30);
     println!("backup of {} orders, {gib:.1} GiB, at the default rate: {took:.0?}", orders(&cluster).await);

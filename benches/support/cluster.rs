@@ -206,7 +206,8 @@ impl Cluster {
     }
 
     pub async fn connections(&self, node: u64, role: &str, count: usize) -> Result<Vec<Connection>, BenchError> {
-        let (address, dialer) = (self.client_address(node), self.dialer(role));
+        let address = self.client_address(node);
+        let dialer = self.dialer(role);
         let opened = try_join_all((0..count).map(|_| Connection::open(&address, &dialer))).await;
         opened.map_err(|status| BenchError::failed("connecting to a node", status))
     }

@@ -57,7 +57,8 @@ async fn measure() -> Result<(), BenchError> {
     println!("documents a second on one core, as medians of {rounds} rounds (target: {RATIO_TARGET} times pyHanko)");
     for name in FILES {
         let path = format!("{folder}/{name}.pdf");
-        let (file, mut windows) = (Bytes::from(fs::read(&path)?), Vec::new());
+        let file = Bytes::from(fs::read(&path)?);
+        let mut windows = Vec::new();
         for _ in 0..rounds {
             buy(&cluster, WARM_UP.as_secs() + seconds).await?;
             sealer.window(&file, WARM_UP).await?;
@@ -76,7 +77,8 @@ async fn measure() -> Result<(), BenchError> {
     drop(sealer);
 
     // A new sealer, whose peak is that of this one file.
-    let (sealer, path) = (Sealer::start(&cluster, &folder).await?, format!("{folder}/{LARGE_FILE}.pdf"));
+    let sealer = Sealer::start(&cluster, &folder).await?;
+    let path = format!("{folder}/{LARGE_FILE}.pdf");
     let file = Bytes::from(fs::read(&path)?);
     let before: u64 = sealer.processes().map(|pid| process::memory(pid).resident_mib).sum();
     buy(&cluster, 1).await?;
@@ -133,7 +135,8 @@ impl Sealer {
     async fn start(cluster: &Cluster, folder: &str) -> Result<Self, BenchError> {
         let ports = machine::free_ports(2);
         let [address, metrics] = [0, 1].map(|at| format!("127.0.0.1:{}", ports[at]));
-        let (mut command, log) = (on_first_core(settings::stampede().get_program()), cluster.path("sealer.log"));
+        let mut command = on_first_core(settings::stampede().get_program());
+        let log = cluster.path("sealer.log");
         command.args(["sealer", "--server", &servers(cluster).await, "--public-url", "https://meterai.example"]);
         command.args(["--signing-cert", &format!("{folder}/signing.crt"), "--signing-key", &format!("{folder}/signing.key")]);
         command.args(["--listen", &address, "--metrics-listen", &metrics]);
@@ -174,7 +177,9 @@ impl Sealer {
     /// Returns documents a second, and the milliseconds of CPU that the sealer spent on each.
     async fn window(&self, file: &Bytes, length: Duration) -> Result<(f64, f64), BenchError> {
         let cpu_time = || process::cpu_time_with_children(&[self.child.id()]);
-        let (cpu_before, begun, count) = (cpu_time(), Instant::now(), Cell::new(0.0));
+        let cpu_before = cpu_time();
+        let begun = Instant::now();
+        let count = Cell::new(0.0);
         let caller = async |_| {
             while begun.elapsed() < length {
                 self.stamp(file).await?;

@@ -29,16 +29,21 @@ impl Acknowledgements {
     const WORKERS: usize = 32;
 
     async fn start(cluster: &Cluster) -> Self {
-        let (stop, start) = (Arc::new(AtomicBool::new(false)), Instant::now());
-        let (last_ns, longest_gap_ns, not_ok) =
-            (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
+        let stop = Arc::new(AtomicBool::new(false));
+        let start = Instant::now();
+        let last_ns = Arc::new(AtomicU64::new(0));
+        let longest_gap_ns = Arc::new(AtomicU64::new(0));
+        let not_ok = Arc::new(AtomicU64::new(0));
         let mut workers = Vec::new();
         let mut clients = Vec::new();
         for node in cluster.nodes() {
             clients.push(cluster.client_channel(node));
         }
         for worker in 0..Self::WORKERS {
-            let (stop, last_ns, longest, not_ok) = (stop.clone(), last_ns.clone(), longest_gap_ns.clone(), not_ok.clone());
+            let stop = stop.clone();
+            let last_ns = last_ns.clone();
+            let longest = longest_gap_ns.clone();
+            let not_ok = not_ok.clone();
             let clients = clients.clone();
             workers.push(tokio::spawn(async move {
                 let mut at = worker % clients.len();
@@ -93,7 +98,8 @@ impl Acknowledgements {
 
 pub async fn handover(cluster: &mut Cluster) {
     let acknowledged = Acknowledgements::start(cluster).await;
-    let (mut pauses, mut failed) = (Vec::new(), 0);
+    let mut pauses = Vec::new();
+    let mut failed = 0;
     for _ in 0..HANDOVERS {
         let leader = cluster.leader().await;
         acknowledged.reset();
@@ -107,7 +113,8 @@ pub async fn handover(cluster: &mut Cluster) {
     }
     acknowledged.stop().await;
     pauses.sort_by(f64::total_cmp);
-    let (median, max) = (pauses[HANDOVERS / 2], pauses[HANDOVERS - 1]);
+    let median = pauses[HANDOVERS / 2];
+    let max = pauses[HANDOVERS - 1];
     println!("SIGTERM of the leader: writes pause for {median:.0} ms (median), {max:.0} ms (maximum of {HANDOVERS})");
     println!("requests rejected or with unknown outcome: {failed}\n");
 }

@@ -25,7 +25,8 @@ impl Machine {
 
 /// A journal doubles the device flushes of a synced append, so ext4 is named with or without one.
 fn file_system() -> Option<String> {
-    let (folder, mounts) = (std::env::temp_dir().canonicalize().ok()?, fs::read_to_string("/proc/self/mounts").ok()?);
+    let folder = std::env::temp_dir().canonicalize().ok()?;
+    let mounts = fs::read_to_string("/proc/self/mounts").ok()?;
     let holding = mounts.lines().filter_map(|line| match line.split(' ').collect::<Vec<_>>()[..] {
         [device, path, kind, ..] if folder.starts_with(path) => Some((device, path, kind)),
         _ => None,

@@ -43,7 +43,8 @@ pub async fn overload() -> Result<(), BenchError> {
         println!("overload: skipped, because taskset cannot give the nodes and the client separate cores\n");
         return Ok(());
     }
-    let (mut held_back, mut deaf) = (Vec::new(), Vec::new());
+    let mut held_back = Vec::new();
+    let mut deaf = Vec::new();
     for _ in 0..ROUNDS {
         for (manners, percents) in [(BackoffPolicy::HoldsBack, &mut held_back), (BackoffPolicy::Deaf, &mut deaf)] {
             let cluster = Cluster::start().await;
@@ -112,7 +113,9 @@ fn print_round(manners: BackoffPolicy, peak: f64, seen: &Rush) -> f64 {
 
 fn print_median(who: &str, percents: &mut [f64]) {
     percents.sort_by(f64::total_cmp);
-    let (least, median, most) = (percents[0], percents[percents.len() / 2], percents[percents.len() - 1]);
+    let least = percents[0];
+    let median = percents[percents.len() / 2];
+    let most = percents[percents.len() - 1];
     println!(
         "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); the target is {GOODPUT_TARGET_PERCENT:.0} %"
     );

@@ -33,10 +33,12 @@ impl Finished {
 pub async fn run(command: Command) -> Result<Finished, BenchError> {
     let program = command.get_program().display().to_string();
     let failed = |cause: String| BenchError::Program { program: program.clone(), cause };
-    let (mut command, begun) = (tokio::process::Command::from(command), Instant::now());
+    let mut command = tokio::process::Command::from(command);
+    let begun = Instant::now();
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     let child = command.spawn().map_err(|error| failed(error.to_string()))?;
-    let (pid, mut resident_mib_max) = (child.id().unwrap_or_default(), 0);
+    let pid = child.id().unwrap_or_default();
+    let mut resident_mib_max = 0;
     let mut exit = std::pin::pin!(child.wait_with_output());
     let output = loop {
         match tokio::time::timeout(MEMORY_POLL, &mut exit).await {

@@ -54,9 +54,12 @@ struct Balancer {
 impl Balancer {
     /// Returns the arrival time and latency of each request.
     async fn sell(self: Arc<Self>) -> Result<Vec<(Instant, Duration)>, BenchError> {
-        let (mut arrivals, mut buyers) = (interval(ARRIVAL), JoinSet::new());
+        let mut arrivals = interval(ARRIVAL);
+        let mut buyers = JoinSet::new();
         while !self.is_over.load(Ordering::Relaxed) {
-            let (came, balancer, nth) = (arrivals.tick().await, self.clone(), buyers.len());
+            let came = arrivals.tick().await;
+            let balancer = self.clone();
+            let nth = buyers.len();
             buyers.spawn(async move { balancer.place(nth).await.map(|()| (came, came.elapsed())) });
         }
         buyers.join_all().await.into_iter().collect()
@@ -190,7 +193,8 @@ pub async fn restart_leader(cluster: &mut Cluster, stop: Stop) -> Result<Duratio
 pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchError> {
     while sell_for_a_second(cluster).await? < LARGE_LEDGER_ORDERS {}
     for (how, stop) in [("SIGTERM", Stop::Terminate), ("kill -9", Stop::Kill)] {
-        let (mut took, mut orders) = (Vec::new(), 0);
+        let mut took = Vec::new();
+        let mut orders = 0;
         for _ in 0..STARTS {
             // So that each start finds recent writes to recover.
             orders = sell_for_a_second(cluster).await?;

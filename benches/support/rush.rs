@@ -98,14 +98,17 @@ pub async fn rush(
 ) -> Arc<Rush> {
     const TICK: Duration = Duration::from_millis(5);
     let portals: Vec<_> = portals.into_iter().map(|connection| Portal::new(connection, manners)).collect();
-    let (seen, start) = (Arc::new(Rush::default()), Instant::now());
+    let seen = Arc::new(Rush::default());
+    let start = Instant::now();
     let mut buyers = tokio::task::JoinSet::new();
-    let (mut came, mut at_quarter) = (0_u64, None);
+    let mut came = 0_u64;
+    let mut at_quarter = None;
     let mut ticks = tokio::time::interval(TICK);
     while start.elapsed() < length {
         ticks.tick().await;
         while came < (start.elapsed().as_secs_f64() * per_second) as u64 {
-            let (portal, gateway) = (&portals[came as usize % portals.len()], &gateway[came as usize % gateway.len()]);
+            let portal = &portals[came as usize % portals.len()];
+            let gateway = &gateway[came as usize % gateway.len()];
             came += 1;
             if !portal.sends() {
                 seen.held_back.fetch_add(1, Ordering::Relaxed);

@@ -11,14 +11,16 @@ const SCRAPES: usize = 1_000;
 
 pub async fn scrape(cluster: &Cluster) {
     let address = cluster.metrics_address(cluster.leader().await);
-    let (mut took, mut page) = (Vec::new(), String::new());
+    let mut took = Vec::new();
+    let mut page = String::new();
     for _ in 0..SCRAPES {
         let begun = Instant::now();
         page = get(&address, "/metrics").await.expect("a page of metrics");
         took.push(begun.elapsed());
     }
     took.sort_unstable();
-    let (series, kib) = (page.lines().filter(|line| !line.starts_with('#')).count(), page.len() / 1024);
+    let series = page.lines().filter(|line| !line.starts_with('#')).count();
+    let kib = page.len() / 1024;
     println!(
         "a scrape of the leader: {series} series, {kib} KiB, p50 {:.1?}, p99 {:.1?}\n",
         took[SCRAPES / 2],

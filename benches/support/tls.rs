@@ -32,7 +32,8 @@ pub async fn with_and_without() -> Result<(), BenchError> {
         let clusters = [Cluster::start().await, Cluster::start_with_tls().await];
         let unpaid: [Unpaid; 2] =
             [buyers(&clusters[0]).await?.place_unpaid().await?, buyers(&clusters[1]).await?.place_unpaid().await?];
-        let (mut totals, mut rounds) = ([Window::default(), Window::default()], Vec::new());
+        let mut totals = [Window::default(), Window::default()];
+        let mut rounds = Vec::new();
         for round in 0..ROUNDS {
             let mut rates = [0.0; 2];
             for side in [round % 2, 1 - round % 2] {

@@ -90,7 +90,8 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
             let tool = std::env::current_exe()?;
             let node = find_node_binary(node_binary.as_deref(), &tool)?;
-            let (binaries, jobs) = (Binaries::sound(node, tool), jobs.unwrap_or_else(suite::default_jobs));
+            let binaries = Binaries::sound(node, tool);
+            let jobs = jobs.unwrap_or_else(suite::default_jobs);
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
             suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?)
         }

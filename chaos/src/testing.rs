@@ -52,9 +52,12 @@ pub fn scanned_payment(ledger: &Ledger, name: &PaymentName) -> v1::Payment {
 /// A refund of the model, as a correct node shows it.
 #[must_use]
 pub fn scanned_refund(ledger: &Ledger, name: &PaymentName) -> v1::Refund {
-    let (refund, payout) = (&ledger.refunds[name], ledger.payout_of(name));
+    let refund = &ledger.refunds[name];
+    let payout = ledger.payout_of(name);
     let attempt = |AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }| {
-        let (state, reference, key) = (state.into(), reference.into(), String::new());
+        let state = state.into();
+        let reference = reference.into();
+        let key = String::new();
         v1::RefundAttempt { number, link, amount_idr, state, key, reference, started_at_ms, sends, sent_at_ms }
     };
     let claim = |(batch, amount_idr, claimed_at_ms): (Text, i64, i64)| v1::RefundClaim {

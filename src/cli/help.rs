@@ -214,7 +214,8 @@ mod tests {
     /// Returns every command below `command`, with its path.
     fn descendants(command: &Command) -> Vec<(String, &Command)> {
         let with_children = |child| {
-            let (name, below) = (Command::get_name(child), descendants(child).into_iter());
+            let name = Command::get_name(child);
+            let below = descendants(child).into_iter();
             below.map(move |(path, command)| (format!("{name} {path}"), command)).chain([(name.to_owned(), child)])
         };
         command.get_subcommands().flat_map(with_children).collect()
@@ -243,7 +244,8 @@ mod tests {
 
     #[test]
     fn every_example_parses_as_its_own_command() {
-        let (root, mut with_examples) = (Cli::command(), Vec::new());
+        let root = Cli::command();
+        let mut with_examples = Vec::new();
         for (path, command) in descendants(&root) {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default().replace("\\\n", "");
             let Some(examples) = help.strip_prefix("Examples:\n") else { continue };

@@ -175,12 +175,14 @@ mod tests {
     }
 
     fn place() -> Command {
-        let (account, series) = (AccountId::new("portal").expect("valid"), SeriesCode::new("A24").expect("valid"));
+        let account = AccountId::new("portal").expect("valid");
+        let series = SeriesCode::new("A24").expect("valid");
         Command::PlaceOrder { order: order(), account, series, quantity: Quantity::new(1).expect("valid") }
     }
 
     fn pay() -> Command {
-        let (gateway, payment_id) = (Gateway::new("midtrans").expect("valid"), PaymentId::new("p").expect("valid"));
+        let gateway = Gateway::new("midtrans").expect("valid");
+        let payment_id = PaymentId::new("p").expect("valid");
         let payment = PaymentName { gateway, payment_id };
         Command::RecordPayment { payment, order: order(), amount: Rupiah::payment(10_000).expect("valid") }
     }

@@ -105,7 +105,8 @@ mod tests {
     #[test]
     fn asking_more_often_gains_nothing() {
         const LIMIT: usize = 100;
-        let (mut shares, mut in_flight) = (Shares::default(), std::collections::VecDeque::new());
+        let mut shares = Shares::default();
+        let mut in_flight = std::collections::VecDeque::new();
         let mut served = [0_usize; 3];
         // One call ends in each step. The first caller asks first, and fifty times as often as the
         // second. The third asks for a tenth of the capacity.

@@ -200,7 +200,8 @@ impl MembershipView {
         after.extend(change.promotes());
         change.removes().map(|node_id| after.remove(&node_id));
         if self.is_joint() && after != self.voters() {
-            let (from, to) = (format_ids(&before), format_ids(&self.voters()));
+            let from = format_ids(&before);
+            let to = format_ids(&self.voters());
             return Err(MemberError::InProgress(format!(
                 "from voters {from} to voters {to}, left unfinished: run the command that started it again"
             )));
@@ -283,7 +284,8 @@ impl MembershipView {
         let diverged: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.diverged.contains(voter)).collect();
         let is_outvoted = plan.after.voters.len() - diverged.len() >= plan.after.size();
         if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner))) {
-            let (voters, diverged) = (plan.after.voters.len(), format_ids(&diverged));
+            let voters = plan.after.voters.len();
+            let diverged = format_ids(&diverged);
             return Err(MemberError::QuorumAtRisk(format!(
                 "{change} leaves {voters} voters, with a diverged ledger on node {diverged}"
             )));
@@ -312,7 +314,8 @@ pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<
         members.iter().flat_map(both).collect()
     };
     let after: Vec<MemberNode> = members.iter().map(changed).collect();
-    let (old, new) = (addresses(members), addresses(&after));
+    let old = addresses(members);
+    let new = addresses(&after);
     // Only changed addresses are checked: a replacement may share those of the node it replaces.
     for (slot, (_, address)) in new.iter().enumerate().filter(|(slot, new)| **new != old[*slot]) {
         if let Some((_, (node_id, _))) =

@@ -134,7 +134,8 @@ pub fn encode(key: &SerialKey, series: SeriesCode, number: StampNumber) -> Seria
 /// # Errors
 /// [`Forged::Malformed`] or [`Forged::Mistyped`].
 pub fn normalize(typed: &str) -> Result<SerialCode, Forged> {
-    let (mut characters, mut code) = (significant(typed).map(as_digit), [0; CODE_CHARS]);
+    let mut characters = significant(typed).map(as_digit);
+    let mut code = [0; CODE_CHARS];
     for place in &mut code[..CHECK_AT] {
         let byte = characters.next().and_then(|character| u8::try_from(character).ok());
         *place = byte.filter(|byte| CROCKFORD.contains(byte)).ok_or(Forged::Malformed)?;

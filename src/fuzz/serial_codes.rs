@@ -33,7 +33,8 @@ fn check(input: &[u8]) {
     let code = encode(&KEY, series, number).to_string();
     assert_eq!(verify(&KEY, &code), Ok((series, number)));
     assert_eq!(verify(&SerialKey::from_bytes([8; 32]), &code), Err(Forged::NotOurs));
-    let (mut mistyped, at) = (code.clone(), usize::from(at) % code.len());
+    let mut mistyped = code.clone();
+    let at = usize::from(at) % code.len();
     mistyped.replace_range(at..=at, &char::from(typed).to_string());
     assert!(mistyped == code || matches!(verify(&KEY, &mistyped), Err(Forged::Mistyped | Forged::Malformed)));
     match normalize(&mistyped) {

@@ -31,7 +31,8 @@ pub(crate) fn read_file(path: &Path) -> io::Result<String> {
 
 /// Like [`read_file`], but fails with `FileTooLarge` beyond `bytes_max`, also on a pipe.
 pub(crate) fn read_file_up_to(path: &Path, bytes_max: u64) -> io::Result<String> {
-    let (file, mut bytes) = (File::open(path)?, Vec::new());
+    let file = File::open(path)?;
+    let mut bytes = Vec::new();
     if file.metadata()?.len() > bytes_max || file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max {
         return Err(io::ErrorKind::FileTooLarge.into());
     }

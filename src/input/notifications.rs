@@ -32,7 +32,8 @@ pub(crate) struct Notification {
 /// # Errors
 /// The line on which an invalid notification starts, and what is wrong with it.
 pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
-    let (mut notifications, mut line) = (Vec::new(), 1);
+    let mut notifications = Vec::new();
+    let mut line = 1;
     loop {
         let rest = text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
         line += text[..text.len() - rest.len()].matches('\n').count();
@@ -46,7 +47,8 @@ pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'stati
         })?;
         notifications.push(notification(line, value).map_err(|why| (line, why))?);
         let (read, unread) = rest.split_at(values.byte_offset());
-        (line, text) = (line + read.matches('\n').count(), unread);
+        line = line + read.matches('\n').count();
+        text = unread;
     }
 }
 
@@ -117,7 +119,8 @@ mod tests {
 
     #[test]
     fn every_shape_gives_the_same_notifications() {
-        let (one, clean) = (saved(), parse(&saved().to_string()).unwrap().remove(0));
+        let one = saved();
+        let clean = parse(&saved().to_string()).unwrap().remove(0);
         let logged = json!({
             "at": "noon", "gateway": "Xendit", "body": {"amount": 20_000},
             "headers": {"X-Callback-Token": [TOKEN], "Content-Length": 3},

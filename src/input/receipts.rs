@@ -36,7 +36,10 @@ fn column(header: &[&str], names: [&str; 2]) -> Option<usize> {
 
 pub(crate) fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
     let text = text.replace("\r\n", "\n");
-    let (mut saved, mut width, mut receipt_at, mut account_at) = (Vec::new(), 2, 0, Some(1));
+    let mut saved = Vec::new();
+    let mut width = 2;
+    let mut receipt_at = 0;
+    let mut account_at = Some(1);
     for (line, text) in (1..).zip(text.split(['\n', '\r'])) {
         let cells = cells(text);
         if cells[0].starts_with('#') || cells[0] == "sep=" {
@@ -44,7 +47,9 @@ pub(crate) fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
         }
         // Files that were joined have several headers.
         if let Some(at) = column(&cells, RECEIPT) {
-            (width, receipt_at, account_at) = (cells.len().max(2), at, column(&cells, ACCOUNT));
+            width = cells.len().max(2);
+            receipt_at = at;
+            account_at = column(&cells, ACCOUNT);
             continue;
         }
         if cells.iter().skip(width).any(|cell| !cell.is_empty()) {

@@ -44,7 +44,9 @@ impl DiskFloor {
             let read = read.clone();
             // The storage statistics task logs read errors. A panic was reported where it happened.
             let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || read()).await else { continue };
-            let (was_low, floor_bytes, free_bytes) = (self.is_low, self.floor_bytes, disk.free_bytes);
+            let was_low = self.is_low;
+            let floor_bytes = self.floor_bytes;
+            let free_bytes = disk.free_bytes;
             match (was_low, self.update(free_bytes)) {
                 (false, true) => {
                     tracing::error!(event = "disk_low", free_bytes, floor_bytes, "free disk space is below node.disk_floor")

@@ -64,7 +64,8 @@ fn read_text(key: &str, path: &Path) -> Result<String, String> {
 }
 
 fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
-    let (shown, text) = (path.display(), read_text(key, path)?);
+    let shown = path.display();
+    let text = read_text(key, path)?;
     let secrets: Vec<Secret> = input::content_lines(&text).map(Secret::new).collect();
     if secrets.is_empty() || secrets.len() > GATEWAY_SECRETS_MAX {
         let count = secrets.len();

@@ -32,7 +32,8 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
 /// # Errors
 /// As [`read`], or there are too many files, or two hold the same key.
 pub fn read_all(serials: &Serials) -> Result<(KeyRing, bool), String> {
-    let (name, files) = ("serials.more_key_files", &serials.more_key_files);
+    let name = "serials.more_key_files";
+    let files = &serials.more_key_files;
     if files.len() >= SERIAL_KEYS_MAX {
         return Err(format!("{name} must list fewer than {SERIAL_KEYS_MAX} files, but lists {}", files.len()));
     }

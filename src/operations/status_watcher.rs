@@ -91,7 +91,8 @@ impl StatusWatcher {
 
     fn log_reachability(&self, now: &NodeStatus, answer_within: Duration) {
         let changes = self.reachability.lock().observe(now, answer_within, Instant::now());
-        let (leader, term) = (now.leader, now.term);
+        let leader = now.leader;
+        let term = now.term;
         for change in changes {
             match change {
                 Change::Gone { peer } => tracing::warn!(event = "peer_gone", peer, term, "peer is unreachable"),
@@ -189,9 +190,11 @@ mod tests {
 
     #[test]
     fn peer_is_logged_once_when_lost_and_once_when_back() {
-        let (mut others, start) = (Reachability::default(), Instant::now());
+        let mut others = Reachability::default();
+        let start = Instant::now();
         let mut look = |status: &NodeStatus, seconds| others.observe(status, WITHIN, start + Duration::from_secs(seconds));
-        let (all, without_3) = (leading(&[(1, true), (2, true), (3, true)]), leading(&[(1, true), (2, true), (3, false)]));
+        let all = leading(&[(1, true), (2, true), (3, true)]);
+        let without_3 = leading(&[(1, true), (2, true), (3, false)]);
         assert_eq!(look(&without_3, 0), [], "a new leader has not asked yet");
         assert_eq!(look(&all, 1), []);
         assert_eq!(look(&without_3, 10), [Change::Gone { peer: 3 }]);
@@ -208,7 +211,8 @@ mod tests {
 
     #[test]
     fn only_prolonged_leader_loss_is_logged() {
-        let (mut others, start) = (Reachability::default(), Instant::now());
+        let mut others = Reachability::default();
+        let start = Instant::now();
         let mut look = |status: &NodeStatus, ms| others.observe(status, WITHIN, start + Duration::from_millis(ms));
         let without = NodeStatus { hears_leader: false, ..healthy() };
         let unmade = NodeStatus { initialized: false, ..without.clone() };

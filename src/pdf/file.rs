@@ -65,7 +65,8 @@ impl<'a> File<'a> {
         }
         // A reader may ignore objects beyond the size, unless that leaves it no catalogue at all, as
         // in the files of `pdfunite`.
-        let (size, (catalog, _)) = (self.size(), self.catalog()?.0);
+        let size = self.size();
+        let (catalog, _) = self.catalog()?.0;
         let is_ignored = |(number, _): &ObjectId| *number > size && catalog <= size && self.references.contains_key(number);
         let linearized = Linearized::of(original)?;
         if self.document.objects.keys().any(is_ignored) || linearized.is_some_and(|it| !self.agrees_with(&it)) {
@@ -89,7 +90,8 @@ impl<'a> File<'a> {
 
     fn open_object_streams(&mut self) -> Result<(), Rejection> {
         let Document { objects, reference_table, .. } = &mut self.document;
-        let (mut budget, mut members) = (PDF_STREAMS_BYTES_MAX, Vec::new());
+        let mut budget = PDF_STREAMS_BYTES_MAX;
+        let mut members = Vec::new();
         for (id, object) in objects.iter_mut() {
             let Some(stream) = object.as_stream_mut().ok().filter(|stream| stream.dict.has_type(UNOPENED.as_bytes())) else {
                 continue;
@@ -292,7 +294,8 @@ fn check_header(bytes: &[u8]) -> Result<(), Rejection> {
 }
 
 fn too_compressed() -> Rejection {
-    let (one, all) = (PDF_STREAM_BYTES_MAX >> 20, PDF_STREAMS_BYTES_MAX >> 20);
+    let one = PDF_STREAM_BYTES_MAX >> 20;
+    let all = PDF_STREAMS_BYTES_MAX >> 20;
     Rejection::too_complex(format_args!("its structure decompresses to more than {one} MiB in one stream or {all} MiB in all"))
 }
 

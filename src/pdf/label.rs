@@ -116,7 +116,8 @@ fn qr_code(text: &str) -> String {
     let (side, modules) = qr_modules(text);
     let (left, top, size) = QR_SQUARE;
     let module = size / (side as f32 + 2.0 * QUIET_ZONE);
-    let (left, top) = (left + QUIET_ZONE * module, top - QUIET_ZONE * module);
+    let left = left + QUIET_ZONE * module;
+    let top = top - QUIET_ZONE * module;
     let mut operators = format!("{module:.3} 0 0 -{module:.3} {left:.2} {top:.2} cm\n");
     for (y, row) in modules.chunks(side).enumerate() {
         let mut x = 0;

@@ -37,7 +37,8 @@ impl Placement {
         let height = width * label::ASPECT;
         let margin = LABEL_MARGIN_MM * mm;
         let off_page = |name: &str, room: f64| {
-            let (label, paper) = (dimensions((width, height)), dimensions(size));
+            let label = dimensions((width, height));
+            let paper = dimensions(size);
             invalid(format!(
                 "the label ({label}) would reach past the edge of page {page} ({paper}): choose {name} from 0 to {}mm",
                 millimetres(room)
@@ -69,7 +70,8 @@ impl Placement {
         let min = LABEL_WIDTH_MM_MIN * POINTS_PER_MM;
         let max = (LABEL_WIDTH_MM_MAX * mm).min(size.0).min(size.1 / label::ASPECT);
         if max < min {
-            let (paper, label) = (dimensions(size), dimensions((min, min * label::ASPECT)));
+            let paper = dimensions(size);
+            let label = dimensions((min, min * label::ASPECT));
             let remedy = "choose another page, or print the document to a PDF on larger paper";
             return Err(invalid(format!("page {page} ({paper}) is smaller than the smallest label ({label}): {remedy}")));
         }
@@ -78,7 +80,8 @@ impl Placement {
             Some(width) if (min - TOLERANCE..=max + TOLERANCE).contains(&width) => Ok(width.clamp(min, max)),
             Some(width) => {
                 let fault = if width < min { "too narrow to read and scan" } else { "too wide" };
-                let (min, max) = (millimetres(min), millimetres(max));
+                let min = millimetres(min);
+                let max = millimetres(max);
                 Err(invalid(format!("the label would be {fault} on page {page}: choose a width from {min}mm to {max}mm")))
             }
         }

@@ -55,7 +55,8 @@ pub(crate) fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection
 
     let Rect { x, y } = page.in_user_space(place);
     let [left, bottom, right, top] = [x.0, y.0, x.1, y.1].map(|edge| (edge * 1e4).round() / 1e4);
-    let (name, (page_number, generation)) = (form.field_name, page.id);
+    let name = form.field_name;
+    let (page_number, generation) = page.id;
     Ok(Plan {
         original_bytes: original.len(),
         objects,
@@ -75,7 +76,8 @@ fn check_earlier_stamps(original: &[u8], file: &File<'_>, additional: bool) -> R
         return Err(RejectionKind::IsPreview.because(message));
     }
     let earlier = find_stamps(original);
-    let (found, parsed) = (earlier.len(), count(CODE_KEY));
+    let found = earlier.len();
+    let parsed = count(CODE_KEY);
     if found == 0 && parsed == 0 {
         return Ok(());
     }
@@ -125,7 +127,8 @@ impl Edits<'_> {
     }
 
     fn add_to_form(&mut self, id: ObjectId, catalog: &Dictionary, mut changes: Vec<(&str, Vec<u8>)>) -> Result<(), Rejection> {
-        let (catalog_entries, no_form) = (Entries::of(self.file.text(id)?)?, Dictionary::new());
+        let catalog_entries = Entries::of(self.file.text(id)?)?;
+        let no_form = Dictionary::new();
         let (form_id, form, text) = match catalog.get(b"AcroForm").map(|form| self.file.locate(form)) {
             Ok((Some(form_id), Object::Dictionary(form))) => (Some(form_id), form, self.file.text(form_id)?),
             Ok((None, Object::Dictionary(form))) => (None, form, catalog_entries.get("AcroForm")?),

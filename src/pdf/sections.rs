@@ -30,7 +30,9 @@ pub(super) fn has_no_leftovers(file: &[u8], listed: usize) -> bool {
 
 /// Checks each section in the chain from `start`, and returns the trailer of that newest one.
 pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejection> {
-    let (mut seen, mut waiting, mut newest) = (BTreeSet::new(), vec![start], None);
+    let mut seen = BTreeSet::new();
+    let mut waiting = vec![start];
+    let mut newest = None;
     while let Some(offset) = waiting.pop() {
         if seen.insert(offset) {
             let trailer = file.get(offset..).and_then(|text| section(Cursor(text))).ok_or_else(broken_index)?;

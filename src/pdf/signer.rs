@@ -258,7 +258,8 @@ fn path_from<'a>(key: &Key, encoded: &'a [CertificateDer<'_>]) -> Result<Vec<(&'
             (Some(issuer), _) => path.push(rest.remove(issuer)),
             (None, None) => break,
             (None, Some((_, other))) => {
-                let (other, last) = (name_of(other), name_of(last));
+                let other = name_of(other);
+                let last = name_of(last);
                 return Err(format!("the certificate of {other} did not issue that of {last}: use the issuer's own chain"));
             }
         }

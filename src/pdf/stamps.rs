@@ -48,7 +48,8 @@ struct SignedRange {
 impl SignedRange {
     fn read(mut text: Cursor<'_>, file_bytes: usize) -> Option<Self> {
         let mut number_after = |before: &[u8]| text.expect(before).and_then(|()| text.digits::<usize>());
-        let (gap_start, gap_end) = (number_after(b"/ByteRange[0 ")?, number_after(b" ")?);
+        let gap_start = number_after(b"/ByteRange[0 ")?;
+        let gap_end = number_after(b" ")?;
         let end = gap_end.checked_add(number_after(b" ")?)?;
         text.take_while(|byte| byte == b' ');
         text.expect(b"]/Contents")?;

@@ -86,7 +86,8 @@ impl<'a> Cursor<'a> {
 
     /// Reads a token, or a whole array or dictionary.
     pub(super) fn object(&mut self) -> Result<&'a [u8], Rejection> {
-        let (start, mut depth) = (self.skip_space().0, 0usize);
+        let start = self.skip_space().0;
+        let mut depth = 0usize;
         loop {
             match self.token().ok_or_else(unreadable)? {
                 b"[" | b"<<" => depth += 1,
@@ -108,7 +109,8 @@ pub(super) fn unreadable() -> Rejection {
 
 /// The length of the literal string that `text` opens with. It may hold balanced parentheses.
 fn string_length(text: &[u8]) -> Option<usize> {
-    let (mut at, mut depth) = (1, 1usize);
+    let mut at = 1;
+    let mut depth = 1usize;
     while depth > 0 {
         match text.get(at)? {
             b'\\' => at += 1,
@@ -139,7 +141,8 @@ pub(super) struct Entries<'a>(Vec<(&'a [u8], &'a [u8])>);
 
 impl<'a> Entries<'a> {
     pub(super) fn of(dictionary: &'a [u8]) -> Result<Self, Rejection> {
-        let (mut cursor, mut entries) = (Cursor(dictionary), Vec::new());
+        let mut cursor = Cursor(dictionary);
+        let mut entries = Vec::new();
         cursor.expect(b"<<").ok_or_else(unreadable)?;
         while cursor.skip_space().0.starts_with(b"/") {
             let key = cursor.object()?;

@@ -175,7 +175,8 @@ impl Writer<'_> {
 
     /// Adds the cross-references, in the kind that the original has, and the trailer.
     fn finish(mut self) -> Vec<u8> {
-        let (plan, start) = (self.plan, self.plan.original_bytes + self.bytes.len());
+        let plan = self.plan;
+        let start = self.plan.original_bytes + self.bytes.len();
         let next = self.offsets.last().map_or(plan.widget, |((number, _), _)| number + 1);
         if plan.has_xref_stream {
             self.begin((next, 0));

@@ -197,7 +197,8 @@ impl Scope {
 
     /// Returns the rows of returned money of each payment in the ledger, and those of none.
     fn assign_returns<'a>(&self, order: &Order<'a>, pairs: &[Finding<'a>]) -> (Vec<Vec<&'a Entry>>, Vec<&'a Entry>) {
-        let (mut owned, mut ownerless) = (vec![Vec::<&Entry>::new(); order.ledger.len()], Vec::new());
+        let mut owned = vec![Vec::<&Entry>::new(); order.ledger.len()];
+        let mut ownerless = Vec::new();
         let row_of =
             |at: usize| pairs.iter().find(|it| it.recorded.is_some_and(|it| std::ptr::eq(it, &order.ledger[at])))?.entry;
         let (named, unnamed): (Vec<_>, Vec<_>) = order
@@ -257,7 +258,8 @@ impl Scope {
         let was_paid_again = order.entries.iter().any(|it| it.movement == Movement::Denied && it.is_same_charge(entry));
         let should_show = last.at_ms < self.period.end || changes_status || was_paid_again;
         if should_show && entry.movement != Movement::Refunding && !self.may_have_unplaced_refund(entry) {
-            (finding.verdict, finding.problem) = (Verdict::Differs, Some(Problem::ReversedOnlyInLedger));
+            finding.verdict = Verdict::Differs;
+            finding.problem = Some(Problem::ReversedOnlyInLedger);
             finding.next = Some(returns::undo_if_confirmed(recorded, last));
         }
     }

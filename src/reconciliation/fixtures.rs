@@ -41,7 +41,8 @@ impl Payment {
     /// Undoes the last reversal.
     pub(super) fn undone(mut self) -> Self {
         let reversal = self.reversals.pop().unwrap();
-        let (reference, amount_idr) = (reversal.reference.clone(), reversal.amount_idr);
+        let reference = reversal.reference.clone();
+        let amount_idr = reversal.amount_idr;
         self.failed_transfers.push(FailedTransfer { reference, amount_idr, reversal: Some(reversal), ..Default::default() });
         self
     }
@@ -65,7 +66,9 @@ impl Payment {
     }
 
     pub(super) fn attempt(mut self, link: u32, state: &str, reference: &str) -> Self {
-        let (state, reference, key) = (state.into(), reference.into(), "stp-key-1".into());
+        let state = state.into();
+        let reference = reference.into();
+        let key = "stp-key-1".into();
         let attempt = RefundAttempt { link, state, reference, key, amount_idr: 20_000, ..RefundAttempt::default() };
         self.refund.get_or_insert_default().attempt = Some(attempt);
         self

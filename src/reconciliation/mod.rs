@@ -61,7 +61,10 @@ impl Intake {
     /// taken from its payments. `advance` is given the bytes that were read.
     pub(crate) fn read(mut statement: Statement, [from, until]: [i64; 2], advance: impl Fn(u64)) -> Result<Self, IntakeError> {
         let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
-        let (source, mut unplaced, mut not_compared, mut reported) = (statement.source, Unplaced::default(), Sum::default(), 0);
+        let source = statement.source;
+        let mut unplaced = Unplaced::default();
+        let mut not_compared = Sum::default();
+        let mut reported = 0;
         while let Some(line) = statement.next().map_err(IntakeError::Statement)? {
             match line.order {
                 _ if source == Source::Xendit && line.entry.movement.is_transfer() => {
@@ -169,7 +172,8 @@ impl Reconciliation {
     }
 
     fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
-        let (entry, mut ids) = (finding.entry?, finding.ids.iter().cloned());
+        let entry = finding.entry?;
+        let mut ids = finding.ids.iter().cloned();
         Some(RecordPaymentRequest {
             gateway: self.scope.source.name().to_owned(),
             payment_id: ids.next()?,

@@ -59,7 +59,8 @@ impl Kind {
 
 impl Recorded {
     pub(super) fn of(payment: &Payment) -> Self {
-        let (name, refund) = (payment.name.clone().unwrap_or_default(), payment.refund.clone().unwrap_or_default());
+        let name = payment.name.clone().unwrap_or_default();
+        let refund = payment.refund.clone().unwrap_or_default();
         let attempt = refund.attempt.unwrap_or_default();
         let mut transfers = Vec::new();
         let mut add = |kind, reference: &String, amount_idr, at_ms| {

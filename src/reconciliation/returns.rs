@@ -110,7 +110,8 @@ impl<'a> Returns<'a, '_> {
 
     /// Reports money that the gateway has returned beyond what the ledger has.
     fn shortfall(&self) -> Option<Difference<'a>> {
-        let (payment, row) = (self.payment, self.debits().max_by_key(|row| (self.named(row).is_none(), row.location))?);
+        let payment = self.payment;
+        let row = self.debits().max_by_key(|row| (self.named(row).is_none(), row.location))?;
         let is_chargeback = self.debits().any(|row| row.way == Way::Chargeback);
         let sum = |kind| payment.transfers_of(kind).map(|it| it.amount_idr).sum::<i64>();
         // A statement may be older than a return that the ledger knows, unless it shows that too.
@@ -123,10 +124,8 @@ impl<'a> Returns<'a, '_> {
         let missing_idr = Some(self.returned_idr() - known_idr).filter(|idr| *idr > 0)?;
 
         let is_exact = self.debits().any(|row| row.movement != Movement::PartlyReversed);
-        let (kind, amount) = (
-            if is_chargeback { "chargeback" } else { "refund" },
-            if is_exact { missing_idr.to_string() } else { "RUPIAH".to_owned() },
-        );
+        let kind = if is_chargeback { "chargeback" } else { "refund" };
+        let amount = if is_exact { missing_idr.to_string() } else { "RUPIAH".to_owned() };
         let reverse =
             |id| format!("stampede payment reverse {} --kind {kind} --amount-idr {amount} --reference {id}", payment.name());
         if let Some(dispute) = payment.transfers_of(Kind::Dispute).find(|_| is_chargeback) {

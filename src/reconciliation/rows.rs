@@ -44,7 +44,8 @@ impl<'a> Rows<'a> {
             let has_row = |id| entries.iter().any(|it| it.movement.is_payment() && it.transaction.as_ref() == Some(id));
             entry.transaction.as_ref().is_some_and(|id| has_row(id) || is_in_ledger(id))
         };
-        let (mut payments, mut returns) = (Vec::<&Entry>::new(), Vec::<&Entry>::new());
+        let mut payments = Vec::<&Entry>::new();
+        let mut returns = Vec::<&Entry>::new();
         for entry in entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry)) {
             // A credit has a row beside its debit. Any other state replaces an earlier one.
             let group = |it: &Entry| (it.movement.is_transfer(), it.movement == Movement::CameBack);

@@ -136,7 +136,8 @@ impl Statement {
         while self.table.next()? {
             if let Some(line) = self.line()? {
                 if line.entry.movement.is_payment() {
-                    let (span, time) = (self.span.take(), line.entry.time.clone());
+                    let span = self.span.take();
+                    let time = line.entry.time.clone();
                     self.span = Some(span.map_or(time.clone(), |span| span.start.min(time.start)..span.end.max(time.end)));
                 }
                 return Ok(Some(line));
@@ -146,8 +147,10 @@ impl Statement {
     }
 
     fn line(&mut self) -> Result<Option<Line>, String> {
-        let (table, reference) = (&self.table, self.table.raw(self.merchant_id()).to_owned());
-        let (order, link) = (order_of(&reference), link_of_key(&reference).filter(|_| self.source == Source::Xendit));
+        let table = &self.table;
+        let reference = self.table.raw(self.merchant_id()).to_owned();
+        let order = order_of(&reference);
+        let link = link_of_key(&reference).filter(|_| self.source == Source::Xendit);
         if let Err(why) = table.check_width()
             && table.other_cells(&[]).any(|cell| order_of(&cell.text).is_some())
         {
@@ -189,7 +192,8 @@ impl Statement {
 
     /// The ids are read only if the row `is_compared`.
     fn entry(&self, (movement, way): (Movement, Way), is_compared: bool) -> Result<Entry, String> {
-        let (table, source) = (&self.table, self.source);
+        let table = &self.table;
+        let source = self.source;
         table.check_width()?;
         let time = time_of(table, self.zone, self.date_order)?;
         if !self.is_rupiah() {

@@ -43,7 +43,8 @@ impl Keys {
         let signer = watch(of_signer, paths(&pair), move |_| read_signer(&pair))?;
         let https = settings.https.clone().map(|pair| watch(of_https, paths(&pair), move |_| read_https(&pair))).transpose()?;
         let in_folder = settings.tls_dir.iter().flat_map(|folder| tls_dir::FILES.map(|name| folder.join(name)));
-        let (credentials, settings) = (in_folder.chain(settings.api_key_file.clone()).collect(), settings.clone());
+        let credentials = in_folder.chain(settings.api_key_file.clone()).collect();
+        let settings = settings.clone();
         let connections = watch(of_credentials, credentials, move |previous| Connections::new(&settings, previous))?;
         Ok(Self { signer, https, connections, reloads })
     }
@@ -55,7 +56,9 @@ fn watch<T: Send + Sync + 'static>(
     paths: Vec<PathBuf>,
     read: impl Fn(Option<&T>) -> Result<T, String> + Send + 'static,
 ) -> Result<Arc<ArcSwap<T>>, Failure> {
-    let (files, watched, hangups) = (reloads.files, Files::new(paths), reload::hangups()?);
+    let files = reloads.files;
+    let watched = Files::new(paths);
+    let hangups = reload::hangups()?;
     let first = read(None).map_err(|problem| {
         Failure::new(Code::Configuration, problem, "docs/operate/sealer.md says what each file must contain")
     })?;
@@ -74,7 +77,8 @@ fn watch<T: Send + Sync + 'static>(
 }
 
 fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
-    let (chain, key) = (read_pem(&pair.certificate)?, read_pem(&pair.key)?);
+    let chain = read_pem(&pair.certificate)?;
+    let key = read_pem(&pair.key)?;
     let of_pair =
         |problem: &str| format!("cannot sign with {} and {}: {problem}", pair.certificate.display(), pair.key.display());
     let signer = Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| of_pair(&problem))?;

@@ -48,7 +48,8 @@ impl Requests {
 }
 
 pub(super) fn render(sealer: Arc<Sealer>) -> Result<String, String> {
-    let (mut registry, mut page) = (Registry::default(), String::new());
+    let mut registry = Registry::default();
+    let mut page = String::new();
     registry.register_collector(Box::new(Scrape(sealer)));
     text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
     Ok(page)
@@ -64,7 +65,8 @@ impl fmt::Debug for Scrape {
 
 impl Collector for Scrape {
     fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-        let (Self(sealer), mut page) = (self, Page::new(encoder));
+        let Self(sealer) = self;
+        let mut page = Page::new(encoder);
         let counts = sealer.requests.counts.lock().clone();
         page.counters(
             "stampede_sealer_requests",

@@ -43,7 +43,9 @@ struct Link {
 
 impl Connections {
     pub(super) fn new(settings: &Settings, previous: Option<&Self>) -> Result<Self, String> {
-        let (mut of_callers, mut own, mut validity) = (Dialer::Plaintext, Dialer::Plaintext, None);
+        let mut of_callers = Dialer::Plaintext;
+        let mut own = Dialer::Plaintext;
+        let mut validity = None;
         if let Some(folder) = &settings.tls_dir {
             let pair = client::read_pair(folder)?;
             if pair.is_none() && previous.is_some_and(|previous| previous.validity.is_some()) {
@@ -185,8 +187,11 @@ impl Nodes {
         let last_start = Instant::now() + limits::SEALER_CALL_TIMEOUT - limits::SEALER_ATTEMPT_TIMEOUT;
         let mut is_uncertain = false;
         loop {
-            let (connections, first) = (self.connections.load_full(), self.first.load(Ordering::Relaxed));
-            let (count, mut delay, mut is_reachable) = (connections.links.len(), limits::RETRY_DELAY, false);
+            let connections = self.connections.load_full();
+            let first = self.first.load(Ordering::Relaxed);
+            let count = connections.links.len();
+            let mut delay = limits::RETRY_DELAY;
+            let mut is_reachable = false;
             for tried in 1..=count {
                 let at = (first + tried - 1) % count;
                 let link = &connections.links[at];
@@ -235,7 +240,8 @@ mod tests {
         let channel = connect("127.0.0.1:1", &Dialer::Plaintext).unwrap();
         let link = || Link { of_callers: channel.clone(), own: channel.clone() };
         let connections = Connections { links: vec![link(), link()], own_key: None, validity: None };
-        let (nodes, script) = (Nodes::new(Arc::new(ArcSwap::from_pointee(connections))), Mutex::new(script.iter()));
+        let nodes = Nodes::new(Arc::new(ArcSwap::from_pointee(connections)));
+        let script = Mutex::new(script.iter());
         let send = |_: Channel, _: Request<()>| {
             let next = script.lock().next().expect("no attempt follows the last");
             std::future::ready(next.map_or(Ok(Response::new(())), |reason| Err(Failure::new(reason, "").status())))

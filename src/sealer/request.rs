@@ -35,7 +35,8 @@ pub(super) enum Route {
 impl Route {
     pub(super) fn of(path: &str) -> Option<Self> {
         let id_of = |route: &str| {
-            let (before, after) = (route.split_once('{')?.0, route.split_once('}')?.1);
+            let before = route.split_once('{')?.0;
+            let after = route.split_once('}')?.1;
             let id = path.strip_prefix(before)?.strip_suffix(after).filter(|id| !id.contains('/'))?;
             Some(id_in(id))
         };
@@ -71,7 +72,8 @@ pub(super) struct Query {
 
 impl Query {
     pub(super) fn of(head: &Parts) -> Result<Self, Failure> {
-        let (mut query, mut seen) = (Self::default(), Vec::new());
+        let mut query = Self::default();
+        let mut seen = Vec::new();
         for pair in head.uri.query().unwrap_or_default().split('&') {
             let Some((key, text)) = form_urlencoded::parse(pair.as_bytes()).next() else { continue };
             // A form sends its empty fields. A key without `=` is meant as a flag instead.

@@ -74,7 +74,8 @@ impl Sealer {
 
 /// Checks that a signature made now, of a stamp dated now, is within the certificate's validity.
 pub(super) fn check_signer(signer: &Signer) -> Result<(), String> {
-    let (valid, now) = (signer.valid_ms(), clock::unix_ms());
+    let valid = signer.valid_ms();
+    let now = clock::unix_ms();
     let shown = |ms| humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms));
     if now < valid.start {
         return Err(format!("it is valid only from {}: check this machine's clock", shown(valid.start)));

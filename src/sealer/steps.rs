@@ -70,7 +70,8 @@ fn panicked(_: JoinError) -> Problem {
 }
 
 async fn serve_and_count(sealer: Arc<Sealer>, route: Route, head: Parts, body: Body) -> Result<Response<Body>, Problem> {
-    let (begun, query) = (Instant::now(), Query::of(&head));
+    let begun = Instant::now();
+    let query = Query::of(&head);
     let is_preview = query.as_ref().is_ok_and(|query| query.is_preview);
     let served = async { serve(&sealer, &Source::try_from(&route)?, &query?, &head, body).await }.await;
     sealer.requests.record(is_preview, served.as_ref().err().map(Problem::reason), begun.elapsed());
@@ -185,7 +186,8 @@ async fn use_stamp(
     reference: Option<DocumentRef>,
     digest: [u8; 32],
 ) -> Result<Stamp, Problem> {
-    let (document_sha256, document_ref) = (digest.to_vec(), DocumentRef::text_of(reference));
+    let document_sha256 = digest.to_vec();
+    let document_ref = DocumentRef::text_of(reference);
     let is_replayed = |receipt: Option<v1::Receipt>| receipt.is_some_and(|receipt| receipt.replayed);
     let stamped = match source {
         Source::Account(account) => {
@@ -223,8 +225,11 @@ async fn seal(
     (plan, original, signer): (Plan, Original, Arc<Signer>),
     stamp: Stamp,
 ) -> Result<Response<Body>, Problem> {
-    let (document_sha256, code, url) = (original.sha256().to_vec(), stamp.code.clone(), sealer.public_url.clone());
-    let (face_value_idr, stamped_at_ms) = (stamp.face_value_idr.unsigned_abs(), stamp.stamped_at_ms.unsigned_abs());
+    let document_sha256 = original.sha256().to_vec();
+    let code = stamp.code.clone();
+    let url = sealer.public_url.clone();
+    let face_value_idr = stamp.face_value_idr.unsigned_abs();
+    let stamped_at_ms = stamp.stamped_at_ms.unsigned_abs();
     let sign = move || plan.seal(&original, &Label { code: &code, face_value_idr, url: &url, stamped_at_ms }, &signer);
     let update = spawn_blocking(sign).await.map_err(panicked)?;
     let message =
@@ -268,7 +273,8 @@ async fn record_seal(
 }
 
 fn preview(document: Bytes, plan: &Plan, sealed_bytes_max: u64) -> Response<Body> {
-    let (update, mut digest) = (plan.preview(), Context::new(&SHA256));
+    let update = plan.preview();
+    let mut digest = Context::new(&SHA256);
     digest.update(&document);
     digest.update(&update);
     let headers =

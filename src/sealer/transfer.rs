@@ -173,7 +173,8 @@ mod tests {
 
     #[tokio::test]
     async fn budget_is_held_until_the_last_byte_is_sent_and_a_late_download_fails() {
-        let (budget, body) = (Budget::new(Size::of(9)), Body::new(Full::new(Bytes::from("document"))));
+        let budget = Budget::new(Size::of(9));
+        let body = Body::new(Full::new(Bytes::from("document")));
         let free = budget.bytes.available_permits();
         let document = budget.receive(budget.admit(&body).unwrap(), body).await.unwrap();
         let mut download = Download { parts: [document, "update".into()], deadline: Instant::now() + Duration::from_secs(600) };
@@ -210,7 +211,8 @@ mod tests {
 
     #[test]
     fn request_beyond_the_limit_is_shed() {
-        let (budget, body) = (Budget::new(Size::of(9)), Body::empty());
+        let budget = Budget::new(Size::of(9));
+        let body = Body::empty();
         let admitted: Vec<_> = std::iter::from_fn(|| budget.admit(&body).ok()).collect();
         assert_eq!(admitted.len(), SEALER_REQUESTS_MAX);
         assert_eq!(budget.admit(&body).err().map(|problem| problem.reason()), Some("OVERLOADED"));

@@ -56,7 +56,9 @@ pub(super) fn decide_entry<V: LedgerView>(
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<DecidedEntry, V::Error> {
-    let (mut replies, mut expired, mut cluster_outcome) = (Vec::new(), Vec::new(), None);
+    let mut replies = Vec::new();
+    let mut expired = Vec::new();
+    let mut cluster_outcome = None;
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
@@ -110,7 +112,8 @@ fn apply_batch<V: LedgerView>(
     if let Some(clock) = clock {
         overlay.absorb(clock)?;
     }
-    let (mut replies, mut all_expired) = (Vec::with_capacity(batch.commands.len()), Vec::new());
+    let mut replies = Vec::with_capacity(batch.commands.len());
+    let mut all_expired = Vec::new();
     for (offset, command) in (0..).zip(&batch.commands) {
         let decision = domain::apply_at_level(overlay, level, Place { log_index, offset }, now, command)?;
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();

@@ -318,7 +318,8 @@ mod tests {
 
     #[test]
     fn id_is_allocated_once_and_retry_gets_same_id() {
-        let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
+        let mut state = ClusterState::default();
+        let three = applied(&[1, 2, 3]);
         let mut apply = |command, at| state.apply(&command, Some(&three), at);
         let refused = ClusterOutcome::Refused;
         assert_eq!(apply(admit(1, 1), NOW), refused(ClusterRefusal::TokenUnknown));
@@ -363,7 +364,8 @@ mod tests {
 
     #[test]
     fn voter_cannot_get_its_id_again() {
-        let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
+        let mut state = ClusterState::default();
+        let three = applied(&[1, 2, 3]);
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
         let with_learner = Membership { nodes: of(&[1, 2, 3, 4]).nodes, ..of(&[1, 2, 3]) };
@@ -382,7 +384,8 @@ mod tests {
 
     #[test]
     fn outstanding_tokens_are_bounded_until_they_expire() {
-        let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
+        let mut state = ClusterState::default();
+        let three = applied(&[1, 2, 3]);
         let most = u8::try_from(limits::JOIN_TOKENS_MAX).unwrap();
         for token in 0..most {
             assert!(matches!(state.apply(&issue(token), Some(&three), NOW), ClusterOutcome::TokenIssued { .. }));

@@ -242,7 +242,8 @@ impl DataDir {
 
     /// Opens the stores for a caller that advises the operator, and so needs the [`OpenError`].
     pub(crate) fn open_log_and_ledger(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
-        let (log, ledger) = (self.open_log(memory)?, self.open_ledger(memory)?);
+        let log = self.open_log(memory)?;
+        let ledger = self.open_ledger(memory)?;
         check_no_gap(&log.read_state()?, &ledger.meta())?;
         Ok((log, ledger))
     }
@@ -250,7 +251,8 @@ impl DataDir {
     /// Opens the log offline: without a check for lost data, and without destroying the evidence.
     pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         self.require_log()?;
-        let (tail, found) = (recovery::find_bad_tail(&self.log_path())?, mark::read(&self.path)?);
+        let tail = recovery::find_bad_tail(&self.log_path())?;
+        let found = mark::read(&self.path)?;
         recovery::check_droppable(tail.as_ref())?;
         if let Some(found) = found.clone().filter(|_| tail.is_some()) {
             mark::replace(&self.path, &LogMark { tail_dropped: true, ..found })?;

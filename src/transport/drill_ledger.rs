@@ -26,7 +26,8 @@ pub(crate) fn of<B>(request: &Request<B>) -> Option<DrillId> {
 /// Returns today's and yesterday's secret of a drill's webhook routes. They reveal nothing of
 /// `key`.
 pub(crate) fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
-    let (secret, today) = (key.derive("stampede 2026-12-29 webhook secrets of drills v1"), clock::unix_ms() / DAY_MS);
+    let secret = key.derive("stampede 2026-12-29 webhook secrets of drills v1");
+    let today = clock::unix_ms() / DAY_MS;
     [today, today.saturating_sub(1)]
         .map(|day| blake3::keyed_hash(&secret, format!("{drill}/{day}").as_bytes()).to_hex().to_string())
 }

@@ -11,7 +11,8 @@ use crate::rejoin::place_order;
 /// Places orders at `address` while `work` runs, retrying each until it is acknowledged. Returns
 /// their number.
 pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
-    let (is_over, placed) = (AtomicBool::new(false), AtomicU64::new(0));
+    let is_over = AtomicBool::new(false);
+    let placed = AtomicU64::new(0);
     let load = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
@@ -98,7 +99,9 @@ fn node_joins_is_promoted_and_removed_under_load() {
 #[test]
 fn token_is_single_use_and_removed_leader_transfers_first() {
     let mut cluster = Cluster::running();
-    let (fourth, fifth, token) = (cluster.add(), cluster.add(), cluster.token());
+    let fourth = cluster.add();
+    let fifth = cluster.add();
+    let token = cluster.token();
     cluster.start_joining(fourth, &token);
     cluster.until_caught_up(4);
     cluster.start_joining(fifth, &token);
@@ -121,7 +124,8 @@ fn change_that_would_lose_quorum_is_rejected() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
     let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
-    let (gone, stays) = (others.next().unwrap(), others.next().unwrap());
+    let gone = others.next().unwrap();
+    let stays = others.next().unwrap();
     cluster.kill(gone);
     let remove = ["member", "remove", &stays.to_string(), "--confirm", "test"];
     let message = format!("removing node {stays} leaves 2 voters, quorum 2, of which 1 is reachable: refused (QUORUM_AT_RISK)");
@@ -148,7 +152,8 @@ fn change_that_would_lose_quorum_is_rejected() {
 #[test]
 fn interrupted_replacement_resumes_at_every_step() {
     let mut cluster = Cluster::running();
-    let (old, fourth) = (3, cluster.add());
+    let old = 3;
+    let fourth = cluster.add();
     let address = cluster.peer_address(fourth);
     let replace = ["member", "replace", "3", "--with", &address, "--confirm", "test"];
     let planned = cluster.stampede(&[&replace[..], &["--dry-run"]].concat());

@@ -109,7 +109,8 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
     let mut cluster = cluster_with_old(&[3], &[]);
     assert_eq!(status(&cluster)["level"], 1, "a new cluster starts at the level of its oldest member");
     restart(&mut cluster, 3, Cluster::start);
-    let (token, learner) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let learner = cluster.add();
     cluster.start_in(learner, &[(CAP, OsStr::new("1")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
     cluster.until_caught_up(learner);
     assert_finalize_refused(&cluster, "the program on node 4 does not support");
@@ -128,7 +129,8 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
 fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let mut cluster = cluster_with_old(&[], &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     assert_eq!(status(&cluster)["level"], 2);
-    let (token, by_log) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let by_log = cluster.add();
     for level in ["0", "1"] {
         cluster.start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
         assert_eq!(cluster.wait(by_log).code(), Some(5));
@@ -148,7 +150,8 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
         (0..10).for_each(|_| sell(&cluster));
         cluster.metric(cluster.until_leader(), "stampede_raft_purged_index") > Some(0)
     });
-    let (token, by_snapshot) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let by_snapshot = cluster.add();
     cluster.start_joining(by_snapshot, &token);
     until("it has the snapshot", || cluster.metric(by_snapshot, "stampede_feature_level") == Some(2));
     assert_eq!(format_of(&cluster, by_snapshot), 6);

@@ -35,7 +35,8 @@ fn values() -> Vec<(String, Value)> {
             None => leaves.push((path[1..].to_owned(), value.clone())),
         }
     }
-    let (file, mut leaves) = (fs::read_to_string(Path::new(CHART).join("values.yaml")).unwrap(), Vec::new());
+    let file = fs::read_to_string(Path::new(CHART).join("values.yaml")).unwrap();
+    let mut leaves = Vec::new();
     add("", &yaml_serde::from_str(&file).unwrap(), &mut leaves);
     leaves
 }

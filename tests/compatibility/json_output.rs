@@ -69,7 +69,8 @@ fn operate(client: &mut Client) {
 }
 
 fn use_statements(client: &mut Client) {
-    let (statement, payouts) = (client.file("statement.csv"), client.file("payouts.csv"));
+    let statement = client.file("statement.csv");
+    let payouts = client.file("payouts.csv");
     let row = format!("2024-09-02 10:14:51,{},10000.00,Settlement", order_id(9, 8));
     fs::write(&statement, format!("Date & time,Order ID,Amount,Transaction status\n{row}\n")).unwrap();
     client.run_expecting(12, &format!("reconcile --gateway midtrans {statement}"));
@@ -103,7 +104,8 @@ fn run_secure_cluster() -> Client {
     client.run(&format!("backup prune {target} --keep-last 1"));
 
     client.cluster.nodes().into_iter().for_each(|node| client.cluster.kill(node));
-    let (survivor, node) = (client.file("survivor"), client.node_arguments(1));
+    let survivor = client.file("survivor");
+    let node = client.node_arguments(1);
     fs::rename(client.cluster.data_dir(1), &survivor).unwrap();
     client.run(&format!("repair log --data-dir {survivor}"));
     client.run(&format!("member set-address --offline {}", client.node_arguments(2)));

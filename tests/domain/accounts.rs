@@ -95,7 +95,8 @@ const ACCOUNTS: [&str; 2] = ["ani", "ani.b"];
 
 fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     let order = rng.random_range(0..12_u8);
-    let (id, stamps) = (format!("p{order}"), u32::from(order % 3 + 1));
+    let id = format!("p{order}");
+    let stamps = u32::from(order % 3 + 1);
     match rng.random_range(0..20) {
         0..4 => place(order, ACCOUNTS[usize::from(order % 4 == 0)], ["A24", "B24"][usize::from(order % 2)], stamps),
         4..9 if ledger.peek_order(order_id(order)).is_some() => pay(&id, order, u64::from(stamps) * FACE_VALUE_IDR),
@@ -130,10 +131,12 @@ fn expected(ledger: &MemoryLedger, place: Place, account: &AccountId, document: 
 }
 
 fn checked_history(seed: u64, seen: &mut BTreeMap<(bool, bool), u32>) -> Vec<(u64, Command)> {
-    let (mut rng, mut entries) = (ChaCha8Rng::seed_from_u64(seed), vec![(1, open("A24", 0, 99)), (1, open("B24", 0, 99))]);
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut entries = vec![(1, open("A24", 0, 99)), (1, open("B24", 0, 99))];
     let (mut ledger, _) = play_one_by_one(&entries);
     for log_index in 3..120 {
-        let (command, before) = (any_command(&mut rng, &ledger), ledger.clone());
+        let command = any_command(&mut rng, &ledger);
+        let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
         if let Command::StampFromAccount { account, document } = &command {
             assert_eq!(reply, expected(&before, Place { log_index, offset: 0 }, account, *document), "seed {seed}");

@@ -28,7 +28,9 @@ fn records(ledger: &MemoryLedger, drill: Option<DrillId>) -> Vec<Change> {
 fn interleaved_ledgers_answer_as_if_each_were_alone() {
     let drills = [None, DrillId::new(1), DrillId::new(u64::MAX)];
     for seed in 0..100 {
-        let (mut rng, mut shared, mut entries) = (ChaCha8Rng::seed_from_u64(seed), MemoryLedger::default(), Vec::new());
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut shared = MemoryLedger::default();
+        let mut entries = Vec::new();
         let mut alone = drills.map(|_| MemoryLedger::default());
         for log_index in 1..=120_u64 {
             let which = if log_index <= 3 { log_index as usize - 1 } else { rng.random_range(0..3) };
@@ -40,7 +42,8 @@ fn interleaved_ledgers_answer_as_if_each_were_alone() {
                 _ if rng.random_ratio(1, 10) => seal(rng.random_range(0..3), rng.random_range(0..2), rng.random_range(0..3)),
                 _ => any_command(&mut rng, &alone[which]),
             };
-            let (now, directed) = (log_index * 20, command.clone().in_drill(drills[which]));
+            let now = log_index * 20;
+            let directed = command.clone().in_drill(drills[which]);
             let expected = execute(&mut alone[which], log_index, now, &command);
             assert_eq!(execute(&mut shared, log_index, now, &directed), expected, "seed {seed}: {directed:?}");
             entries.push((1, directed));

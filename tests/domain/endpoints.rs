@@ -132,7 +132,8 @@ fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
     let denied = denied.map(|command| (command, refused(Refusal::NotPermitted)));
     assert_eq!(after(denied.chain([(by(Role::Admin, change(2, SetState(Disabled))), DONE)])).state, Disabled);
 
-    let (place, command) = (Place { log_index: 1, offset: 0 }, change(1, set("https://a.example/", 1)));
+    let place = Place { log_index: 1, offset: 0 };
+    let command = change(1, set("https://a.example/", 1));
     let Ok(decision) = apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
 }

@@ -76,8 +76,10 @@ fn paid_with_fee() -> Command {
 #[test]
 #[rustfmt::skip]
 fn every_rupiah_has_its_place() {
-    let (short, used) = (|| pay("p", 1, 2_000), || stamp_document(1, 1));
-    let (refund, chargeback) = (|amount| reverse("p", "r1", amount), |amount| reverse("p", "c1", amount));
+    let short = || pay("p", 1, 2_000);
+    let used = || stamp_document(1, 1);
+    let refund = |amount| reverse("p", "r1", amount);
+    let chargeback = |amount| reverse("p", "c1", amount);
     for (commands, sums) in [
         //                                                            received  issued fees   held     due refunded reversed  lost
         (vec![paid_with_fee()],                                        [20_141, 20_000, 141,     0,      0,      0,      0,      0]),

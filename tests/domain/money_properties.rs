@@ -23,8 +23,8 @@ pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Comman
     match rng.random_range(0..20) {
         0..3 => place(order, "ani", "A24", order.into()),
         3..8 => {
-            let (fee, ids) =
-                (*[0, 141, 12_000].choose(rng).unwrap(), *[&[][..], &[], &["a"], &["p1"], &["!a"]].choose(rng).unwrap());
+            let fee = *[0, 141, 12_000].choose(rng).unwrap();
+            let ids = *[&[][..], &[], &["a"], &["p1"], &["!a"]].choose(rng).unwrap();
             let short = u64::from(rng.random_ratio(1, 6));
             with_details(pay(&id, order, u64::from(order) * FACE_VALUE_IDR + fee - short), fee, ids)
         }
@@ -59,7 +59,9 @@ pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Comman
 
 /// Returns the entries of one seed, having checked the ledger after each.
 fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u64, Command)> {
-    let (mut rng, mut ledger, mut entries) = (ChaCha8Rng::seed_from_u64(seed), MemoryLedger::default(), Vec::new());
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut ledger = MemoryLedger::default();
+    let mut entries = Vec::new();
     for log_index in 1..=COMMANDS {
         let command = if log_index == 1 { open("A24", 0, 9) } else { any_command(&mut rng, &ledger) };
         let before = ledger.clone();

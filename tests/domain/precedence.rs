@@ -114,7 +114,8 @@ fn is_constant(word: &str) -> bool {
 
 /// Each method with the refusals of its comment: lines that begin with a gRPC code and a reason.
 fn methods(proto: &str) -> Vec<(&str, Vec<&str>)> {
-    let (mut methods, mut reasons) = (Vec::new(), Vec::new());
+    let mut methods = Vec::new();
+    let mut reasons = Vec::new();
     for line in proto.lines().map(str::trim) {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words[..] {

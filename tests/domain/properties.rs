@@ -172,7 +172,11 @@ proptest! {
     #[test]
     fn money_adds_up_from_replies_alone(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
-        let (mut received, mut issued, mut held, mut due, mut refunded) = (0, 0, 0, 0, 0);
+        let mut received = 0;
+        let mut issued = 0;
+        let mut held = 0;
+        let mut due = 0;
+        let mut refunded = 0;
         for ((_, command), reply) in entries.iter().zip(&replies).filter(|(_, reply)| !reply.replayed) {
             match (command, &reply.outcome) {
                 (Command::RecordPayment { amount, .. }, Outcome::PaymentRecorded(outcome)) => {

@@ -98,13 +98,16 @@ fn sale(order: u8, first: u64, stamps: u32) -> Command {
 }
 
 fn stamping(order: u8, number: u64, on: u8) -> Command {
-    let (order, document, series) = (order_id(order), document(on), series_code("A24"));
+    let order = order_id(order);
+    let document = document(on);
+    let series = series_code("A24");
     let lost = LostStamping { order, document, series, number: stamp(number), at: LedgerTime(0), reference: None };
     RecoveryCommand::RestoreStamping(lost).into()
 }
 
 fn payout(payment: &str, amount_idr: u64, reference: &str) -> Command {
-    let (amount, reference) = (Rupiah::from_idr(amount_idr), SettlementReference::new(reference).unwrap());
+    let amount = Rupiah::from_idr(amount_idr);
+    let reference = SettlementReference::new(reference).unwrap();
     RecoveryCommand::RecordLostPayout { payment: payment_name(payment), amount, reference }.into()
 }
 
@@ -160,7 +163,8 @@ fn late_receipt_verifies_and_is_a_loss_unless_its_document_was_stamped_again() {
 
 #[test]
 fn receipt_puts_a_sale_back_whatever_was_repeated_before() {
-    let (placed, paid) = (place(2, "ani", "A24", 2), pay("p2", 2, 20_000));
+    let placed = place(2, "ani", "A24", 2);
+    let paid = pay("p2", 2, 20_000);
     for before in [vec![], vec![placed.clone()], vec![paid.clone()], vec![paid.clone(), placed.clone()]] {
         let mut story = restored();
         story.all(before.into_iter().chain([sale(2, 3, 2), sale(2, 3, 2), placed.clone()]));
@@ -203,7 +207,8 @@ fn cancelled_order_takes_all_its_receipts_and_another_accounts_order_none() {
 fn receipt_names_the_fee_that_a_statement_did_not() {
     let Command::Recovery(mut with_fee) = sale(2, 3, 2) else { unreachable!() };
     let RecoveryCommand::RestoreSale(lost) = &mut *with_fee else { unreachable!() };
-    (lost.amount, lost.details.fee) = (Rupiah::from_idr(22_500), Rupiah::from_idr(2_500));
+    lost.amount = Rupiah::from_idr(22_500);
+    lost.details.fee = Rupiah::from_idr(2_500);
     let mut story = restored();
     story.all([place(2, "ani", "A24", 2), pay("p2", 2, 22_500), Command::Recovery(with_fee)]);
     assert_eq!((story.totals().fees.as_idr(), story.totals().refunds_due(), story.totals().serials_issued), (2_500, 0, 5));

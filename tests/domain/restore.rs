@@ -147,7 +147,8 @@ proptest! {
         run(&mut restored, &kept);
         let mut old = restored.clone();
         run(&mut old, &lost);
-        let (before, reached) = (restored.serials(), old.serials().last().map_or(100, |last| last + 1));
+        let before = restored.serials();
+        let reached = old.serials().last().map_or(100, |last| last + 1);
         let floors: BTreeMap<_, _> = margin.map(|margin| (series_code("A24"), 120.min(reached + margin))).into_iter().collect();
         let series: Vec<_> = restored.ledger.all_series().cloned().collect();
         restored.run(&RECORD);
@@ -175,9 +176,11 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
     };
     for point in 0..=all.len() {
         let mut restored = History::of(&all[..point]);
-        let (mut old, mut discarded) = (restored.clone(), Discarded::default());
+        let mut old = restored.clone();
+        let mut discarded = Discarded::default();
         all[point..].iter().for_each(|command| discarded.note(command, &old.run(command)));
-        let (kept_keys, kept) = (keys(&restored).0, restored.ledger.all_series().cloned().collect::<Vec<_>>());
+        let kept_keys = keys(&restored).0;
+        let kept = restored.ledger.all_series().cloned().collect::<Vec<_>>();
         let gaps = restore::gaps(&kept, &discarded, &BTreeMap::new()).unwrap();
         for command in [vec![RECORD], restore::commands(&kept_keys, &discarded, &gaps)].concat() {
             assert!(!matches!(restored.run(&command), Outcome::Refused(_)), "point {point}: {command:?}");

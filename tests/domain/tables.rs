@@ -125,7 +125,8 @@ fn rotation_sets_the_key_of_new_series_and_never_returns_to_an_old_one() {
 #[test]
 fn open_series_reports_first_differing_term_and_requires_one_key() {
     let of = |code, first_number, capacity, face_value_idr: u64, window_ms: u64, key_check| {
-        let (code, first_number) = (series_code(code), stamp(first_number));
+        let code = series_code(code);
+        let first_number = stamp(first_number);
         let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
         Command::OpenSeries(terms.expect("valid"))
     };

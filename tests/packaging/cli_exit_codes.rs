@@ -96,7 +96,8 @@ fn sample_config_is_valid_and_shows_origins() {
 #[test]
 fn validate_fails_if_the_peer_port_contradicts_the_member_list() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config");
-    let (shared, node) = (format!("{folder}/shared.toml"), format!("{folder}/node-1.toml"));
+    let shared = format!("{folder}/shared.toml");
+    let node = format!("{folder}/node-1.toml");
     let output =
         stampede(&["config", "validate", "--config", &shared, "--config", &node, "--set", "listen.peer=127.0.0.1:7791"]);
     let stderr = String::from_utf8_lossy(&output.stderr);

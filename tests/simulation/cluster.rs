@@ -133,7 +133,8 @@ impl Cluster {
         if !self.log(node_id).must_set_aside() {
             return self.start_consensus(node_id).await;
         }
-        let (cluster, life) = (self.clone(), self.network.life(node_id));
+        let cluster = self.clone();
+        let life = self.network.life(node_id);
         SimRuntime::spawn(async move {
             if cluster.network.life(node_id) == life && cluster.set_aside(node_id).await {
                 cluster.start_consensus(node_id).await;
@@ -142,8 +143,9 @@ impl Cluster {
     }
 
     async fn start_consensus(&self, node_id: u64) {
-        let (log, ledger, clock_offset_ms) =
-            (self.log(node_id), self.ledger(node_id), self.lock()[&node_id].clock_offset_ms.clone());
+        let log = self.log(node_id);
+        let ledger = self.ledger(node_id);
+        let clock_offset_ms = self.lock()[&node_id].clock_offset_ms.clone();
         let life = self.network.life(node_id);
         let clock = Arc::new(move || unix_ms().saturating_add_signed(clock_offset_ms.load(Ordering::Relaxed)));
         let peers = SimPeers::new(self.network.clone(), node_id);

@@ -18,7 +18,8 @@ const LOG_BYTES_MAX: u64 = 2 * LIMIT + LIMIT / 4;
 
 fn only_bytes(limit: u64, catch_up_bytes: u64) -> impl FnOnce(&mut Swarm) {
     move |swarm| {
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (1_000_000, 1_000_000);
+        swarm.snapshot_after_entries = 1_000_000;
+        swarm.entries_kept_after_snapshot = 1_000_000;
         swarm.log_budget = LogBudget { snapshot_after_bytes: limit, kept_bytes: limit, catch_up_bytes };
     }
 }

@@ -84,7 +84,8 @@ fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
             SimRuntime::spawn(async move { drop(node.transfer_leader(None, A_WHILE).await) });
-            let (begun, mut longest) = (elapsed(), Duration::ZERO);
+            let begun = elapsed();
+            let mut longest = Duration::ZERO;
             while elapsed() < begun + 2 * A_WHILE {
                 let asked = elapsed();
                 assert!(is_served(&workload, leader, A_WHILE).await, "the old leader forwards it to the new one");
@@ -277,7 +278,8 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
         });
         waited < 3 * ELECTION_TIMEOUT_MAX
     };
-    let (soon, later) = (limits::CALL_DEADLINE_DEFAULT / 2, limits::CALL_DEADLINE_DEFAULT);
+    let soon = limits::CALL_DEADLINE_DEFAULT / 2;
+    let later = limits::CALL_DEADLINE_DEFAULT;
     assert_eq!([is_sooner(soon, false), is_sooner(later, false), is_sooner(soon, true)], [true, false, false]);
 }
 

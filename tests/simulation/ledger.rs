@@ -175,7 +175,9 @@ impl SimLedger {
     /// Replaces the ledger of a stopped node.
     pub fn revert(&self, LedgerCopy(ledger, snapshot): LedgerCopy) {
         let mut state = self.lock();
-        (state.flushed, state.now, state.snapshot) = (ledger.clone(), ledger, snapshot);
+        state.flushed = ledger.clone();
+        state.now = ledger;
+        state.snapshot = snapshot;
     }
 
     /// Allows this replica to differ from the others.
@@ -196,10 +198,12 @@ impl SimLedger {
     /// snapshot of this ledger passes every verification.
     pub fn diverge_consistently(&self) {
         let terms = PolicyTerms::new(1, 50, 60_000).unwrap();
-        let (set, set_at) = (Place { log_index: 1, offset: 0 }, LedgerTime(1));
+        let set = Place { log_index: 1, offset: 0 };
+        let set_at = LedgerTime(1);
         let mut state = self.lock();
         let Ok(totals) = state.now.records.totals();
-        let (before, after) = (Change::Totals(totals.clone()), Change::Totals(Totals { policy_version: 1, ..totals }));
+        let before = Change::Totals(totals.clone());
+        let after = Change::Totals(Totals { policy_version: 1, ..totals });
         let before = EncodedRecord::of(&before);
         state.now.meta.digest.remove(&before.key, &before.value);
         for change in [Change::Policy(Policy { terms, set, set_at }), after] {
@@ -227,7 +231,8 @@ impl SimLedger {
 
     /// Checks that an older program could not open this ledger and misread it.
     fn check_pledged(&self, state: &State) {
-        let (level, pledged) = (state.now.meta.cluster.level, state.pledged);
+        let level = state.now.meta.cluster.level;
+        let pledged = state.pledged;
         if level > pledged {
             self.world.violate("LevelNotPledged", format!("n{} holds level {level} and has pledged {pledged}", self.node_id));
         }
@@ -295,7 +300,8 @@ impl LedgerStore for SimLedger {
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
         self.maybe_stall().await;
         let mut state = self.alive("applying")?;
-        let (mut all_changes, mut all_audit) = (Vec::new(), Vec::new());
+        let mut all_changes = Vec::new();
+        let mut all_audit = Vec::new();
         let mut all_replies = Vec::with_capacity(entries.len());
         let mut now = std::mem::take(&mut state.now);
         for entry in entries {

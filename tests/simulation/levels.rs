@@ -158,7 +158,8 @@ fn old_node_never_joins_across_a_finalize() {
 fn learner_that_was_rolled_back_after_its_admission_is_not_promoted() {
     // The network withholds the log, as if the old program rejected it, but heartbeats still count.
     let withheld = |swarm: &mut Swarm| {
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (2, 0);
+        swarm.snapshot_after_entries = 2;
+        swarm.entries_kept_after_snapshot = 0;
         swarm.network.loses = Some("snapshot");
     };
     run_scenario(1, withheld, |cluster, _workload| async move {

@@ -22,7 +22,8 @@ fn order(id: u32) -> OrderId {
 }
 
 fn place(id: u32) -> Command {
-    let (account, series) = (AccountId::new("portal-1").unwrap(), SeriesCode::new("A24").unwrap());
+    let account = AccountId::new("portal-1").unwrap();
+    let series = SeriesCode::new("A24").unwrap();
     Command::PlaceOrder { order: order(id), account, series, quantity: Quantity::new(1).unwrap() }
 }
 

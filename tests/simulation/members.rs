@@ -33,7 +33,8 @@ const BEGINS: (u64, u64) = (0, 4_000_000);
 pub fn replacing(cluster: &Cluster) -> Arc<AtomicBool> {
     let is_done = Arc::new(AtomicBool::new(cluster.swarm.replaces.is_none()));
     if let Some(old) = cluster.swarm.replaces {
-        let (cluster, done) = (cluster.clone(), is_done.clone());
+        let cluster = cluster.clone();
+        let done = is_done.clone();
         SimRuntime::spawn(async move {
             sleep(cluster.world.micros(RngStream::Schedule, BEGINS)).await;
             replace(&cluster, old).await;

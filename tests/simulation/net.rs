@@ -362,7 +362,8 @@ impl PeerLink for SimLink {
         answer_within: Duration,
     ) -> Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError> {
         let (node, to_life) = self.connect()?;
-        let (there, back) = ((self.from, self.to), (self.to, self.from));
+        let there = (self.from, self.to);
+        let back = (self.to, self.from);
         let unanswered = Unanswered::default();
         let (to_peer, at_peer) = mpsc::channel(STREAM_IN_FLIGHT_MAX);
         let (to_caller, at_caller) = mpsc::channel(STREAM_IN_FLIGHT_MAX);

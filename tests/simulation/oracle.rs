@@ -648,9 +648,12 @@ mod tests {
 
     #[test]
     fn lost_or_unrequested_seal_or_stamp_with_a_reference_is_detected() {
-        let ([document, file], series) = ([1, 2].map(|byte| DocumentDigest::from_bytes([byte; 32])), series());
-        let (number, reference) = (StampNumber::new(1).expect("in range"), DocumentRef::new("a").expect("plain"));
-        let ([stamped, sealed], at) = ([5, 6].map(|log_index| Place { log_index, offset: 0 }), LedgerTime(1));
+        let [document, file] = [1, 2].map(|byte| DocumentDigest::from_bytes([byte; 32]));
+        let series = series();
+        let number = StampNumber::new(1).expect("in range");
+        let reference = DocumentRef::new("a").expect("plain");
+        let [stamped, sealed] = [5, 6].map(|log_index| Place { log_index, offset: 0 });
+        let at = LedgerTime(1);
         let ledger = MemoryLedger::from_iter([
             Change::Stamping(Stamping {
                 order: ORDER,
@@ -683,7 +686,8 @@ mod tests {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
-            let (at, payment_id) = (LedgerTime(1), stampede::domain::PaymentId::new("p-1").expect("plain"));
+            let at = LedgerTime(1);
+            let payment_id = stampede::domain::PaymentId::new("p-1").expect("plain");
             let paid_by = PaymentName { gateway: stampede::domain::Gateway::new("midtrans").expect("plain"), payment_id };
             let place = Place { log_index: 6, offset: 0 };
             let issue = stampede::domain::Issue { first: StampNumber::new(1).expect("in range"), paid_by, place, at };

@@ -13,7 +13,8 @@ use stampede::storage::{
 use crate::support::{Twin, assert_sound, entries, open_ledger, position};
 
 fn history(ledger: &RocksLedger) -> Result<Vec<Vec<u8>>, StorageError> {
-    let (view, mut all) = (ledger.view(), Vec::new());
+    let view = ledger.view();
+    let mut all = Vec::new();
     loop {
         let page = view.audit_page(all.len() as u64)?;
         if page.is_empty() {
@@ -63,7 +64,8 @@ async fn every_entry_has_one_record_and_replay_rebuilds_ledger() {
 
 #[tokio::test]
 async fn audit_trail_survives_restart_and_snapshot_install() {
-    let (dir, other_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other_dir = tempfile::tempdir().unwrap();
     let ledger = ledger_in(dir.path(), 3, 120).await;
     let records = history(&ledger).unwrap();
     drop(ledger);
@@ -162,11 +164,14 @@ pub(crate) fn raise_level(index: u64, level: FeatureLevel) -> CommittedEntry {
 #[tokio::test]
 async fn replay_follows_the_level_and_stops_at_one_that_it_lacks() {
     let dir = tempfile::tempdir().unwrap();
-    let (ledger, beyond) = (open_ledger(dir.path()).unwrap(), FeatureLevel(FeatureLevel::LATEST.0 + 1));
+    let ledger = open_ledger(dir.path()).unwrap();
+    let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
     let mut all = entries(5, 30);
-    (all[10], all[29]) = (raise_level(10, FeatureLevel::ONE), raise_level(29, beyond));
+    all[10] = raise_level(10, FeatureLevel::ONE);
+    all[29] = raise_level(29, beyond);
     ledger.apply(all).await.unwrap();
-    let (records, mut replay) = (history(&ledger).unwrap(), Replay::default());
+    let records = history(&ledger).unwrap();
+    let mut replay = Replay::default();
     for (index, record) in records[..29].iter().enumerate() {
         replay.feed(record).unwrap();
         assert_eq!(replay.meta().cluster.level, FeatureLevel(u32::from(index >= 10)), "entry {index}");

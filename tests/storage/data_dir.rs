@@ -56,7 +56,8 @@ fn unsupported_format_and_corrupt_identity_are_rejected() {
 fn previous_format_is_upgraded_on_open() {
     let dir = tempfile::tempdir().unwrap();
     drop(DataDir::open(dir.path(), 1).unwrap());
-    let (cluster_id, cluster_name) = ("c-1".to_owned(), "rush".to_owned());
+    let cluster_id = "c-1".to_owned();
+    let cluster_name = "rush".to_owned();
     let old = NodeIdentity { format_version: 3, node_id: 1, cluster_id, cluster_name };
     fs::write(dir.path().join("NODE"), old.encode_to_vec()).unwrap();
     let present = NodeIdentity { format_version: 4, ..old };
@@ -172,7 +173,8 @@ async fn missing_part_is_corruption_and_nothing_is_removed() {
         let dir = tempfile::tempdir().unwrap();
         stopped_node(dir.path()).await;
         lose(dir.path());
-        let (ledger, snapshots) = (dir.path().join("ledger"), dir.path().join("snapshots"));
+        let ledger = dir.path().join("ledger");
+        let snapshots = dir.path().join("snapshots");
         let left = (tree(&ledger), tree(&snapshots));
         // The second start must fail like the first.
         for _ in 0..2 {

@@ -28,7 +28,8 @@ fn add_unknown_fields(dir: &Path) {
 
 async fn install_copy(from: &RocksLedger, to: &RocksLedger) {
     let (_, snapshot) = from.build_snapshot().await.unwrap();
-    let (mut receiver, mut chunks) = (to.receive_snapshot(snapshot.manifest().clone()).unwrap(), snapshot.chunks());
+    let mut receiver = to.receive_snapshot(snapshot.manifest().clone()).unwrap();
+    let mut chunks = snapshot.chunks();
     while let Some(chunk) = chunks.next().await {
         receiver.write(chunk.unwrap()).await.unwrap();
     }
@@ -37,12 +38,14 @@ async fn install_copy(from: &RocksLedger, to: &RocksLedger) {
 
 #[tokio::test]
 async fn digest_stays_true_when_records_with_unknown_fields_change() {
-    let (dir, other_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other_dir = tempfile::tempdir().unwrap();
     let all = entries(5, 200);
     let (before, after) = all.split_at(60);
     open_ledger(dir.path()).unwrap().apply(before.to_vec()).await.unwrap();
     add_unknown_fields(dir.path());
-    let (reopened, installed) = (open_ledger(dir.path()).unwrap(), open_ledger(other_dir.path()).unwrap());
+    let reopened = open_ledger(dir.path()).unwrap();
+    let installed = open_ledger(other_dir.path()).unwrap();
     assert_sound(&reopened);
     install_copy(&reopened, &installed).await;
     // A record's second change is in a later write on one ledger, and in the same on the other.

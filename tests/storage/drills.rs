@@ -41,7 +41,9 @@ fn opening() -> Vec<CommittedEntry> {
 #[tokio::test]
 async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut ledger, mut twin, mut dice) = (open_ledger(dir.path()).unwrap(), Twin::default(), Dice::new(3));
+    let mut ledger = open_ledger(dir.path()).unwrap();
+    let mut twin = Twin::default();
+    let mut dice = Dice::new(3);
     let mut group = opening();
     for log_index in 5..=400 {
         let mut command = || random_command(&mut dice).in_drill(drills().get(dice.below(4) as usize).copied());
@@ -69,7 +71,8 @@ async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
 #[tokio::test]
 async fn only_drills_with_overdue_orders_are_named_for_expiry() {
     let dir = tempfile::tempdir().unwrap();
-    let (ledger, [first, _, last]) = (open_ledger(dir.path()).unwrap(), drills());
+    let ledger = open_ledger(dir.path()).unwrap();
+    let [first, _, last] = drills();
     let place = |drill, order| place_order(order).in_drill(Some(drill));
     let mut all = opening();
     all.extend([entry(5, 1_000_000, vec![place(last, 1), place(last, 2)]), entry(6, 9_000_000, vec![place(first, 1)])]);

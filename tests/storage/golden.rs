@@ -66,7 +66,8 @@ fn order(state: OrderState) -> Order {
 }
 
 fn orders() -> Vec<(&'static str, Order)> {
-    let (place, at) = (place(11), LedgerTime(1_725_000_000_500));
+    let place = place(11);
+    let at = LedgerTime(1_725_000_000_500);
     let issue = || Issue { first: StampNumber::new(1_040).unwrap(), paid_by: payment_name(5), place, at };
     vec![
         ("order awaiting", order(OrderState::AwaitingPayment)),
@@ -219,7 +220,8 @@ fn changed_meta() -> LedgerMeta {
 }
 
 fn cluster_batches() -> [(&'static str, CommandBatch); 2] {
-    let (token, at) = ([1; 16], LedgerTime(1_725_000_000_000));
+    let token = [1; 16];
+    let at = LedgerTime(1_725_000_000_000);
     let of = |command| CommandBatch::of_cluster(at, command);
     [
         ("token", of(ClusterCommand::IssueToken { token, secret: [3; 32], valid_for_ms: 3_600_000 })),
@@ -306,7 +308,8 @@ fn audit_bodies() -> Vec<(&'static str, AuditBody)> {
 }
 
 fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
-    let (number, time) = (StampNumber::new(1_040).unwrap(), LedgerTime(1_725_000_900_000));
+    let number = StampNumber::new(1_040).unwrap();
+    let time = LedgerTime(1_725_000_900_000);
     let mut all = vec![
         ("key log entry", keys::log_entry(0x0102).to_vec()),
         ("key log vote", keys::LOG_VOTE.to_vec()),

@@ -28,7 +28,8 @@ impl Closed {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         drop(open_ledger(dir.path()).unwrap());
-        let (db, mut twin) = (open_database(dir.path()), Twin::default());
+        let db = open_database(dir.path());
+        let mut twin = Twin::default();
         let mut entries = entries(1, 3);
         entries.extend((3..ALL as u64).map(|index| entry(index, 1_000_000, vec![place_order(index)])));
         let wal = || files_with(&dir.path().join("ledger/1"), "log").pop().unwrap();

@@ -289,7 +289,8 @@ fn queued_writes_share_one_sync_before_acknowledgement() {
     reached.recv().unwrap();
     let (done, order) = std::sync::mpsc::channel();
     for index in 3..203 {
-        let (done, syncs) = (done.clone(), syncs.clone());
+        let done = done.clone();
+        let syncs = syncs.clone();
         log.write(append(index..index + 1), Box::new(move |result| done.send((result, syncs.get())).unwrap()));
     }
     release.send(()).unwrap();

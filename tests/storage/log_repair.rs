@@ -116,7 +116,8 @@ fn five_short_writes() -> Stopped {
 #[test]
 fn last_write_with_a_zeroed_page_stops_the_log_until_it_is_cut() {
     let sample = Stopped::with_long_last_write();
-    let (start, end) = (sample.starts[2], sample.len());
+    let start = sample.starts[2];
+    let end = sample.len();
     for lost in [start..PAGE, PAGE..2 * PAGE, BLOCK..BLOCK + PAGE, 2 * BLOCK..end, (end - 1) / PAGE * PAGE..end] {
         let node = Stopped::with_long_last_write();
         node.zero(lost);

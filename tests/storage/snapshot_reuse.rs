@@ -81,8 +81,10 @@ async fn build_does_not_read_an_unchanged_table_and_the_scrub_does() {
 
 #[tokio::test]
 async fn build_hashes_another_table_of_the_same_name() {
-    let ((dir, ledger), (other_dir, other)) = (ledger_with(20).await, ledger_with(50).await);
-    let (ours, theirs) = (tables(&next_snapshot(&ledger).await), tables(&next_snapshot(&other).await));
+    let (dir, ledger) = ledger_with(20).await;
+    let (other_dir, other) = ledger_with(50).await;
+    let ours = tables(&next_snapshot(&ledger).await);
+    let theirs = tables(&next_snapshot(&other).await);
     assert_eq!(ours[0], theirs[0]);
     drop((ledger, other));
     // As after a crash between the switch to an installed snapshot and its adoption.
@@ -95,8 +97,10 @@ async fn build_hashes_another_table_of_the_same_name() {
 #[tokio::test]
 async fn newer_snapshot_needs_only_its_new_tables() {
     for is_installed in [false, true] {
-        let ((_source_dir, source), (dir, target)) = (ledger_with(50).await, ledger_with(5).await);
-        let (first, second) = (next_snapshot(&source).await, next_snapshot(&source).await);
+        let (_source_dir, source) = ledger_with(50).await;
+        let (dir, target) = ledger_with(5).await;
+        let first = next_snapshot(&source).await;
+        let second = next_snapshot(&source).await;
         if is_installed {
             install(&first, &target).await
         } else {
@@ -112,7 +116,8 @@ async fn newer_snapshot_needs_only_its_new_tables() {
 
 #[tokio::test]
 async fn restarted_receiver_reuses_all_but_a_damaged_table() {
-    let ((_source_dir, source), (dir, target)) = (ledger_with(50).await, ledger_with(5).await);
+    let (_source_dir, source) = ledger_with(50).await;
+    let (dir, target) = ledger_with(5).await;
     next_snapshot(&source).await;
     let snapshot = next_snapshot(&source).await;
     assert!(tables(&snapshot).len() > 1);
@@ -128,7 +133,8 @@ async fn restarted_receiver_reuses_all_but_a_damaged_table() {
 
 #[tokio::test]
 async fn received_tables_are_dropped_for_another_snapshot_or_when_abandoned() {
-    let ((_source_dir, source), (dir, target)) = (ledger_with(50).await, ledger_with(5).await);
+    let (_source_dir, source) = ledger_with(50).await;
+    let (dir, target) = ledger_with(5).await;
     let (_other_dir, other) = ledger_with(70).await;
     interrupt(&next_snapshot(&other).await, &target).await;
     let snapshot = next_snapshot(&source).await;
@@ -141,7 +147,8 @@ async fn received_tables_are_dropped_for_another_snapshot_or_when_abandoned() {
 
 #[tokio::test]
 async fn wrong_digest_is_found_before_the_install_and_nothing_is_reused() {
-    let ((_source_dir, source), (_dir, target)) = (ledger_with(50).await, ledger_with(5).await);
+    let (_source_dir, source) = ledger_with(50).await;
+    let (_dir, target) = ledger_with(5).await;
     let snapshot = next_snapshot(&source).await;
     let mut manifest = snapshot.manifest().clone();
     manifest.meta.as_mut().unwrap().digest = vec![7; 32].into();

@@ -75,7 +75,8 @@ fn order() -> proto::OrderRecord {
 }
 
 fn issued(first_number: u64) -> Option<State> {
-    let (gateway, payment_id) = ("midtrans".into(), "p1".into());
+    let gateway = "midtrans".into();
+    let payment_id = "p1".into();
     Some(State::Issued(proto::Issued { first_number, gateway, payment_id, place: place(), at_ms: 0, stamped: 0 }))
 }
 
@@ -205,7 +206,9 @@ fn in_stamp_from_account(change: fn(&mut proto::StampFromAccount)) -> Option<Str
 }
 
 fn in_settle_refund(change: fn(&mut proto::SettleRefund)) -> Option<String> {
-    let (gateway, payment_id, reference) = ("midtrans".into(), "p1".into(), "transfer-1".into());
+    let gateway = "midtrans".into();
+    let payment_id = "p1".into();
+    let reference = "transfer-1".into();
     let settle = proto::SettleRefund { gateway, payment_id, amount_idr: 20_000, reference };
     refusal(settle, change, |message| command(Kind::SettleRefund(message.clone())))
 }

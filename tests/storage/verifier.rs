@@ -36,7 +36,8 @@ fn check(verifier: &mut Verifier, records: &[Vec<u8>]) -> Result<Replayed, Verif
 /// Runs a whole verification, and returns the index after which it resumed.
 fn run(dir: &Path, records: &[Vec<u8>]) -> Result<Option<u64>, VerifyError> {
     let mut verifier = Verifier::resume(dir)?;
-    let (resumed_after, result) = (verifier.resumed_after(), check(&mut verifier, records));
+    let resumed_after = verifier.resumed_after();
+    let result = check(&mut verifier, records);
     if result.is_ok() {
         assert_eq!(result, check(&mut Verifier::in_memory(), records));
         verifier.accept()?;
@@ -64,7 +65,9 @@ fn forgery_at(index: u64) -> VerifyError {
 
 #[test]
 fn replay_over_several_pages_matches_memory_and_names_the_forged_entry() {
-    let (dir, mut dice, mut all) = (tempfile::tempdir().unwrap(), Dice::new(1), entries(1, 100));
+    let dir = tempfile::tempdir().unwrap();
+    let mut dice = Dice::new(1);
+    let mut all = entries(1, 100);
     all.extend((100..140).map(|index| entry(index, 2_000_000, (0..600).map(|_| random_command(&mut dice)).collect())));
     let all = records(&all);
     assert!(all.concat().len() > 2 * VERIFY_PAGE_BYTES);
@@ -80,15 +83,19 @@ fn replay_over_several_pages_matches_memory_and_names_the_forged_entry() {
 
 #[test]
 fn replay_stops_at_a_level_that_it_lacks() {
-    let (dir, mut all, level) = (tempfile::tempdir().unwrap(), entries(5, 30), FeatureLevel(FeatureLevel::LATEST.0 + 1));
-    (all[10], all[20]) = (raise_level(10, FeatureLevel::ONE), raise_level(20, level));
+    let dir = tempfile::tempdir().unwrap();
+    let mut all = entries(5, 30);
+    let level = FeatureLevel(FeatureLevel::LATEST.0 + 1);
+    all[10] = raise_level(10, FeatureLevel::ONE);
+    all[20] = raise_level(20, level);
     let cause = ReplayError::LevelUnsupported { index: 20, level };
     assert_eq!(run(dir.path(), &records(&all)), Err(VerifyError::Record { index: 20, cause }));
 }
 
 #[test]
 fn state_folder_resumes_its_own_history_and_no_other() {
-    let (dir, all) = (tempfile::tempdir().unwrap(), records(&entries(2, 90)));
+    let dir = tempfile::tempdir().unwrap();
+    let all = records(&entries(2, 90));
     assert_eq!(run(dir.path(), &all[..30]), Ok(None));
     for other in [records(&entries(3, 90)), forged(&all, 10)] {
         assert_eq!(run(dir.path(), &other), Err(VerifyError::OtherHistory { index: 29 }));
@@ -103,7 +110,8 @@ fn state_folder_resumes_its_own_history_and_no_other() {
 
 #[test]
 fn failed_run_is_not_remembered_but_the_verified_head_is() {
-    let (dir, all) = (tempfile::tempdir().unwrap(), records(&entries(2, 90)));
+    let dir = tempfile::tempdir().unwrap();
+    let all = records(&entries(2, 90));
     run(dir.path(), &all[..30]).unwrap();
     for _ in 0..2 {
         assert_eq!(run(dir.path(), &forged(&all, 40)), Err(forgery_at(40)));
@@ -119,7 +127,8 @@ fn failed_run_is_not_remembered_but_the_verified_head_is() {
 
 #[test]
 fn foreign_busy_or_damaged_folder_is_refused() {
-    let (dir, all) = (tempfile::tempdir().unwrap(), records(&entries(2, 30)));
+    let dir = tempfile::tempdir().unwrap();
+    let all = records(&entries(2, 30));
     fs::create_dir(dir.path().join("discarded")).unwrap();
     assert!(matches!(Verifier::resume(dir.path()), Err(VerifyError::Local(StorageError::Unusable(_)))));
     assert!(dir.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).eq(["discarded"]));
@@ -139,7 +148,8 @@ fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
         (Change::Order(_) | Change::Payment(_) | Change::Refund(_) | Change::Policy(_), 0) => return None,
         (Change::Order(order), 1..4) => {
             if let OrderState::Issued { issue, .. } = &mut order.state {
-                (issue.first, issue.paid_by) = (number, payment_name(dice.below(160)));
+                issue.first = number;
+                issue.paid_by = payment_name(dice.below(160));
             }
         }
         (Change::Payment(payment), 1) => payment.order = order_id(dice.below(9)),
@@ -157,7 +167,8 @@ fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
 fn damaged_ledger_has_the_same_violations_on_disk_as_in_memory() {
     let mut kinds = HashSet::new();
     for seed in 0..8 {
-        let (dir, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(seed));
+        let dir = tempfile::tempdir().unwrap();
+        let mut dice = Dice::new(seed);
         let intact = Twin::of(&entries(seed, 200)).ledger.into_changes().into_iter();
         let in_ledger = |record| DrillId::new(seed % 2).into_iter().fold(record, Change::in_drill);
         let damaged: Vec<_> = intact.filter_map(|record| damage(&mut dice, record)).map(in_ledger).collect();

@@ -27,7 +27,9 @@ fn single_commands(seed: u64) -> Vec<CommittedEntry> {
 async fn views_keep_their_state_across_background_flushes() {
     for all in [entries(21, 150), single_commands(22), single_commands(23)] {
         let dir = tempfile::tempdir().unwrap();
-        let (ledger, mut twin, mut views) = (open_small(dir.path()), Twin::default(), Vec::new());
+        let ledger = open_small(dir.path());
+        let mut twin = Twin::default();
+        let mut views = Vec::new();
         for entry in all.chunks(1) {
             assert_eq!(ledger.apply(entry.to_vec()).await.unwrap(), twin.apply(entry));
             views.push(ledger.view());
@@ -44,7 +46,8 @@ async fn views_keep_their_state_across_background_flushes() {
 #[tokio::test]
 async fn snapshot_has_nothing_of_the_applies_after_it() {
     let dir = tempfile::tempdir().unwrap();
-    let (ledger, all) = (open_ledger(dir.path()).unwrap(), single_commands(3));
+    let ledger = open_ledger(dir.path()).unwrap();
+    let all = single_commands(3);
     ledger.apply(all[..300].to_vec()).await.unwrap();
     let building = ledger.build_snapshot();
     for entry in all[300..].chunks(1) {
@@ -57,7 +60,8 @@ async fn snapshot_has_nothing_of_the_applies_after_it() {
 
 #[tokio::test]
 async fn link_left_by_a_crashed_flush_is_not_written_through() {
-    let (dir, all) = (tempfile::tempdir().unwrap(), entries(4, 60));
+    let dir = tempfile::tempdir().unwrap();
+    let all = entries(4, 60);
     open_ledger(dir.path()).unwrap().apply(all[..30].to_vec()).await.unwrap();
     for (live, table) in files_with(&dir.path().join("ledger/1"), "sst").iter().zip([0, 3, 4]) {
         fs::hard_link(live, live.with_file_name(format!("flush-{table}.tmp"))).unwrap();
@@ -68,7 +72,8 @@ async fn link_left_by_a_crashed_flush_is_not_written_through() {
 
 #[tokio::test]
 async fn failed_flush_stops_the_ledger_and_keeps_the_last_one() {
-    let (dir, all) = (tempfile::tempdir().unwrap(), single_commands(5));
+    let dir = tempfile::tempdir().unwrap();
+    let all = single_commands(5);
     let ledger = open_ledger(dir.path()).unwrap();
     ledger.apply(all[..100].to_vec()).await.unwrap();
     ledger.apply(all[100..200].to_vec()).await.unwrap();
@@ -85,7 +90,8 @@ fn records_are_written_as_the_generated_messages_write_them() {
     fn rewritten<M: Message + Default>(bytes: &[u8]) -> Vec<u8> {
         M::decode(bytes).unwrap().encode_to_vec()
     }
-    let (empty, mut meta) = (MemoryLedger::default(), LedgerMeta::default());
+    let empty = MemoryLedger::default();
+    let mut meta = LedgerMeta::default();
     let mut ledger = Overlay::new(&empty);
     for entry in entries(6, 400) {
         let Ok(applied) = apply_entry(&mut ledger, &mut meta, &entry);

@@ -74,9 +74,11 @@ fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
         file.trim_end_matches(".rs").split('/').filter(|name| !["mod", "lib"].contains(name)).map(str::to_owned).collect()
     };
     let modules: BTreeSet<Path> = files.keys().map(|file| module_of(file)).collect();
-    let (mut uses, mut reexports) = (Vec::new(), BTreeMap::new());
+    let mut uses = Vec::new();
+    let mut reexports = BTreeMap::new();
     for (file, text) in files {
-        let (module, mut imports) = (module_of(file), Imports::default());
+        let module = module_of(file);
+        let mut imports = Imports::default();
         imports.visit_file(&parse(&without_tests(text)));
         for (name, path) in imports.reexported {
             reexports.insert(absolute(&module, &[name]), absolute(&module, &path));
@@ -106,7 +108,8 @@ fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
 }
 
 fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bool {
-    let (mut pending, mut visited) = (vec![from], BTreeSet::new());
+    let mut pending = vec![from];
+    let mut visited = BTreeSet::new();
     while let Some(next) = pending.pop() {
         pending.extend(edges.get(next).into_iter().flatten().filter(|target| visited.insert(*target)));
     }

@@ -4,7 +4,8 @@ use super::source::read;
 
 #[test]
 fn release_refuses_every_feature() {
-    let (manifest, library) = (read("Cargo.toml"), read("src/lib.rs"));
+    let manifest = read("Cargo.toml");
+    let library = read("src/lib.rs");
     let features: Vec<&str> = manifest.lines().filter_map(|line| line.strip_suffix(" = []")).collect();
     assert!(features.len() >= 2, "found only {features:?}");
     for feature in features {

@@ -17,7 +17,8 @@ fn pages() -> Vec<String> {
 
 /// Returns the anchors of a page's headings, as GitHub derives them.
 fn anchors(markdown: &str) -> Vec<String> {
-    let (mut anchors, mut heading) = (Vec::new(), String::new());
+    let mut anchors = Vec::new();
+    let mut heading = String::new();
     for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
         match event {
             Event::Start(Tag::Heading { .. }) => heading.clear(),

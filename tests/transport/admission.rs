@@ -44,7 +44,8 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
     // Apart from the numbers of the test's own orders.
     let next = Arc::new(AtomicU32::new(1_000));
     for _ in 0..2 {
-        let (mut client, next) = (client.clone(), next.clone());
+        let mut client = client.clone();
+        let next = next.clone();
         flood.spawn(async move {
             loop {
                 let orders = (0..200).map(|_| order("FXD", next.fetch_add(1, Ordering::Relaxed)));
@@ -55,7 +56,8 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
         });
     }
     for _ in 0..8 {
-        let (mut client, next) = (client.clone(), next.clone());
+        let mut client = client.clone();
+        let next = next.clone();
         flood.spawn(async move {
             loop {
                 let _ = client.record_payment(payment(next.fetch_add(1, Ordering::Relaxed))).await;

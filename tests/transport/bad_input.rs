@@ -83,7 +83,9 @@ fn rows() -> Vec<(Call, &'static str, &'static str)> {
     let pay = |change: fn(&mut v1::RecordPaymentRequest)| { let mut request = payment(); change(&mut request); Call::Pay(request) };
     let open = |change: fn(&mut OpenSeriesRequest)| { let mut request = series("BBB"); change(&mut request); Call::Open(request) };
     let settle = |change: fn(&mut SettleRefundRequest)| {
-        let (gateway, payment_id, reference) = ("midtrans".into(), "p-1".into(), "t-1".into());
+        let gateway = "midtrans".into();
+        let payment_id = "p-1".into();
+        let reference = "t-1".into();
         let mut request = SettleRefundRequest { gateway, payment_id, amount_idr: 10_000, reference };
         change(&mut request);
         Call::Settle(request)

@@ -31,7 +31,8 @@ fn order(account: &str) -> PlaceOrderRequest {
 }
 
 fn payment(id: &str) -> RecordPaymentRequest {
-    let (gateway, order_id) = ("bank".into(), ORDER.into());
+    let gateway = "bank".into();
+    let order_id = ORDER.into();
     RecordPaymentRequest { gateway, payment_id: id.into(), order_id, amount_idr: 20_000, ..RecordPaymentRequest::default() }
 }
 
@@ -95,7 +96,8 @@ async fn test_stamp_is_never_valid_and_a_drill_cannot_verify_a_real_one() {
     for drill in [REAL, DRILL] {
         node.client.record_payment(of(drill, payment("once"))).await.unwrap();
     }
-    let (real, test) = (first_code(&mut node, REAL).await, first_code(&mut node, DRILL).await);
+    let real = first_code(&mut node, REAL).await;
+    let test = first_code(&mut node, DRILL).await;
     assert_eq!(verify(&mut node, REAL, &real).await, SerialStatus::Issued);
     assert_eq!(verify(&mut node, REAL, &test).await, SerialStatus::Test);
     assert_eq!(verify(&mut node, DRILL, &test).await, SerialStatus::Issued);

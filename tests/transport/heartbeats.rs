@@ -22,7 +22,8 @@ async fn heartbeats_arrive_without_responses() {
         GrpcPeers::new(leader.identity.clone(), DialOverrides::default()).link(2, &follower.local_addr().unwrap().to_string());
     // A value whose encoding occurs nowhere else on the connection.
     let heartbeat = AppendRequest { unanswered_ms: u64::MAX, ..AppendRequest::default() };
-    let (mark, (count, mut arrived)) = (heartbeat.encode_to_vec(), tokio::sync::watch::channel(0));
+    let mark = heartbeat.encode_to_vec();
+    let (count, mut arrived) = tokio::sync::watch::channel(0);
     tokio::spawn(async move {
         let (mut connection, _) = follower.accept().await.unwrap();
         let mut heard = Vec::new();

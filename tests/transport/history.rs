@@ -78,7 +78,8 @@ async fn events_arrive_in_order_and_resume() {
     node.client.record_payment(payment("p2", 1)).await.unwrap();
     let document = StampDocumentRequest { order_id: id(1), document_sha256: vec![7; 32], ..Default::default() };
     let stamped = node.client.stamp_document(document).await.unwrap().into_inner();
-    let (gateway, payment_id) = ("midtrans".to_owned(), "p2".to_owned());
+    let gateway = "midtrans".to_owned();
+    let payment_id = "p2".to_owned();
     let settle =
         SettleRefundRequest { gateway, payment_id, amount_idr: payment("p2", 1).amount_idr, reference: "t1".to_owned() };
     node.admin.settle_refund(settle).await.unwrap();
@@ -178,7 +179,8 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     drop(in_their_place);
-    let (mut seen, mut last) = (Vec::new(), WatchLedgerResponse::default());
+    let mut seen = Vec::new();
+    let mut last = WatchLedgerResponse::default();
     let closed = loop {
         match unread[0].message().await {
             Ok(answer) => last = answer.expect("the end is an error"),

@@ -70,7 +70,8 @@ fn pages_of(page_size: u32) -> ListOrdersRequest {
 async fn all_pages_come_from_one_snapshot() {
     let mut node = ten_orders().await;
     let mut request = pages_of(3);
-    let (mut seen, mut indexes) = (Vec::new(), BTreeSet::new());
+    let mut seen = Vec::new();
+    let mut indexes = BTreeSet::new();
     for round in 0.. {
         let page = orders(&mut node, request.clone()).await.unwrap();
         seen.extend(page.orders.iter().map(|order| (order.order_id.clone(), order.state())));
@@ -125,7 +126,9 @@ async fn payments_filter_by_state_and_gateway() {
     assert_eq!(count(payments(&mut node, of(PaymentState::Applied)).await.unwrap()), 4);
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 1);
     assert_eq!(count(payments(&mut node, ListPaymentsRequest { gateway: "xendit".to_owned(), ..all }).await.unwrap()), 1);
-    let (gateway, payment_id, reference) = ("xendit".to_owned(), "p4".to_owned(), "transfer-1".to_owned());
+    let gateway = "xendit".to_owned();
+    let payment_id = "p4".to_owned();
+    let reference = "transfer-1".to_owned();
     node.admin.settle_refund(SettleRefundRequest { gateway, payment_id, amount_idr: 9_000, reference }).await.unwrap();
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 0);
     let refunded = payments(&mut node, of(PaymentState::Refunded)).await.unwrap();

@@ -318,7 +318,8 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
         let mut codes = (1_000..).map(|number| serial_code::encode(&key, series_code(), StampNumber::new(number).unwrap()));
         codes.find(|code| code.as_str().ends_with('O')).unwrap().to_string()
     };
-    let (genuine, made_up) = (ending_in_o(key()), ending_in_o(SerialKey::from_bytes([8; 32])));
+    let genuine = ending_in_o(key());
+    let made_up = ending_in_o(SerialKey::from_bytes([8; 32]));
     let clean = ask(&genuine).await;
     assert_eq!((clean.status(), clean.mistyped, &clean.code), (v1::SerialStatus::Unknown, false, &genuine));
     let grouped = format!(" {}\u{2013}{}", &genuine[..3], &genuine[3..]);
@@ -339,7 +340,8 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
 
 #[tokio::test]
 async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_key() {
-    let (new_key, mut there) = (SerialKey::from_bytes([8; 32]), node(issues(2)));
+    let new_key = SerialKey::from_bytes([8; 32]);
+    let mut there = node(issues(2));
     let rotation = KeyRotation { from: key().key_check(), to: new_key.key_check(), place: Place { log_index: 2, offset: 0 } };
     there.view.ledger.absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
     let (mut client, _port) = serve(there).await;

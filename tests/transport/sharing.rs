@@ -79,7 +79,8 @@ async fn flood_sheds_its_senders_orders_in_every_framing_and_nobody_elses() {
 #[tokio::test]
 async fn caller_with_every_stream_and_connection_locks_out_nobody_else() {
     let mut node = start_with_series().await;
-    let (mut streams, mut connections) = (Vec::new(), Vec::new());
+    let mut streams = Vec::new();
+    let mut connections = Vec::new();
     for _ in 0..limits::STREAM_CALLS_MAX {
         streams.push(node.client.submit_stream(tokio_stream::pending()).await.unwrap());
     }

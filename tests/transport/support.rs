@@ -127,7 +127,9 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let webhook = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let webhook_address = webhook.local_addr().unwrap().to_string();
     let address = |listener: &TcpListener| listener.local_addr().unwrap().to_string();
-    let (client_address, admin_address, peer_address) = (address(&client), address(&admin), address(&peer));
+    let client_address = address(&client);
+    let admin_address = address(&admin);
+    let peer_address = address(&peer);
 
     let calls = CallMetrics::new();
     let (serving, serving_receiver) = watch::channel(true);

@@ -36,7 +36,8 @@ fn account(number: &str) -> String {
 }
 
 fn place(number: &str, rows: &str, slot: &str) -> String {
-    let (order_id, account) = (ordered_id(number), account(number));
+    let order_id = ordered_id(number);
+    let account = account(number);
     format!(
         "WITH placed AS (
     INSERT INTO orders (order_id, amount_idr, quantity, account_id)
@@ -50,7 +51,8 @@ INSERT INTO audit (order_id, command, detail) SELECT order_id, 'place', account_
 }
 
 fn pay(number: &str, rows: &str, slot: &str) -> String {
-    let (order_id, payment_id) = (ordered_id(number), random_id(number, 2));
+    let order_id = ordered_id(number);
+    let payment_id = random_id(number, 2);
     format!(
         "WITH paid AS (
     INSERT INTO payments SELECT {payment_id}, {order_id}::uuid, 20000 {rows} ON CONFLICT DO NOTHING RETURNING *
@@ -99,7 +101,8 @@ pub fn sales_script(load @ Load { callers, size, .. }: Load) -> String {
 
 /// A repeat would use no stamp. `\gset` makes pgbench fail unless one is used.
 pub fn stamp_script(callers: usize) -> String {
-    let (account, document) = (account(":order::bigint"), "sha256(int8send(:number::bigint))");
+    let account = account(":order::bigint");
+    let document = "sha256(int8send(:number::bigint))";
     format!(
         r"\set number :pass * {callers} + :client_id
 \set order :number / {STAMPS_PER_ORDER}

@@ -167,7 +167,8 @@ mod tests {
             role,
             term: 1,
         };
-        let (leader, follower) = (NodeRole::Leader, NodeRole::Follower);
+        let leader = NodeRole::Leader;
+        let follower = NodeRole::Follower;
         let mut evidence = Evidence::default();
         evidence.facts.nodes = vec![1, 2, 3];
         evidence.facts.required_faults = vec![required];
@@ -219,7 +220,8 @@ mod tests {
         evidence.statuses.pop();
         assert_eq!(faults_took_effect(&evidence).inconclusive.len(), 1);
         for (kind, inconclusive) in [("kill-follower", 1), ("crash-install-follower", 0)] {
-            let (stage, role) = (FaultStage::Effective, NodeRole::Follower);
+            let stage = FaultStage::Effective;
+            let role = NodeRole::Follower;
             evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
             assert_eq!(faults_took_effect(&evidence).inconclusive.len(), inconclusive, "{kind}");
         }

@@ -70,8 +70,10 @@ impl Failure2024 {
     #[must_use]
     pub fn finding(&self) -> Finding {
         let mut finding = Finding::new(&self.name, &self.what);
-        (finding.checked, finding.violations) = (self.checked, self.violations);
-        (finding.shown, finding.inconclusive) = (self.shown.clone(), self.inconclusive.clone());
+        finding.checked = self.checked;
+        finding.violations = self.violations;
+        finding.shown = self.shown.clone();
+        finding.inconclusive = self.inconclusive.clone();
         finding.objectives = self.objectives.clone();
         finding
     }

@@ -60,7 +60,8 @@ pub(super) fn order(state: OrderState) -> OrderSeen {
 
 /// The payment "one".
 pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
-    let (payment, recorded) = (name("one"), at(5));
+    let payment = name("one");
+    let recorded = at(5);
     PaymentSeen {
         payment,
         order: ORDER,
@@ -148,12 +149,15 @@ pub(super) fn refunded_payment() -> PaymentSeen {
 /// The checker's model with all these records. Each entry's time in milliseconds is ten times its
 /// index.
 pub(super) fn ledger() -> Ledger {
-    let (capacity, face_value_idr, payment_window_ms) = (100, AMOUNT_IDR / i64::from(QUANTITY), 60_000);
+    let capacity = 100;
+    let face_value_idr = AMOUNT_IDR / i64::from(QUANTITY);
+    let payment_window_ms = 60_000;
     let open = Request::OpenSeries { series: SERIES, first_number: FIRST_NUMBER, capacity, face_value_idr, payment_window_ms };
     let other = Request::PlaceOrder { order: OTHER_ORDER, account: "other".into(), series: SERIES, quantity: QUANTITY };
     let pay_other =
         Request::RecordPayment { payment: name("three"), order: OTHER_ORDER, amount_idr: AMOUNT_IDR, details: None };
-    let (payment, reference) = (name("three"), "back".into());
+    let payment = name("three");
+    let reference = "back".into();
     let settle = Request::SettleRefund { payment, amount_idr: AMOUNT_IDR * 3 / 4, reference };
     let void = Request::VoidOrder { order: OTHER_ORDER };
     let mut ledger = Ledger::default();
@@ -194,7 +198,8 @@ pub(super) fn run_check(evidence: &Evidence, shard: &Shard, check: impl Fn(&Case
 }
 
 pub(super) fn with_case<T>(evidence: &Evidence, shard: &Shard, look: impl Fn(&Case) -> T) -> T {
-    let (reach, codes) = (CommitProgress::of(&evidence.shown), SerialCodes::new(KEY));
+    let reach = CommitProgress::of(&evidence.shown);
+    let codes = SerialCodes::new(KEY);
     look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, shard))
 }
 

@@ -90,7 +90,8 @@ impl ShardResults {
     /// # Errors
     /// The shards' temporary files cannot be read.
     pub(crate) fn check(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
-        let (reach, log_is_short) = (CommitProgress::of(&evidence.shown), case::log_is_short(evidence));
+        let reach = CommitProgress::of(&evidence.shown);
+        let log_is_short = case::log_is_short(evidence);
         let next = AtomicUsize::new(0);
         let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
         // Filled in arrival order, so that memory is touched gradually while the model's memory is
@@ -102,7 +103,8 @@ impl ShardResults {
                 if group >= shards.group_count() {
                     return Ok::<_, io::Error>(());
                 }
-                let (mut results, mut timings) = (Self::default(), Vec::new());
+                let mut results = Self::default();
+                let mut timings = Vec::new();
                 shards.read(group, |shard| {
                     results.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, shard)));
                     timings.extend(shard.ops.iter().map(|op| (op.nth, CallSummary::of(op))));

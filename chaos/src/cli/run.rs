@@ -30,7 +30,8 @@ struct Summary {
 pub(crate) fn run(arguments: &RunArguments) -> anyhow::Result<Exit> {
     let scenario = Path::new(&arguments.scenario).file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let cluster = arguments.consent.confirm.clone().unwrap_or_else(|| "unnamed".to_owned());
-    let (started, mut summary) = (Instant::now(), Summary { cluster, scenario, findings: 0 });
+    let started = Instant::now();
+    let mut summary = Summary { cluster, scenario, findings: 0 };
     let exit = drill(arguments, &mut summary).unwrap_or_else(|NotStarted { exit, reason }| {
         match exit {
             Exit::Usage | Exit::ToolFailed => say_aside!("error: {reason}"),
@@ -58,7 +59,8 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
     let loaded = if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
     let (mut scenario, text) = loaded.map_err(NotStarted::usage)?;
     summary.scenario.clone_from(&scenario.name);
-    let (tool, seed) = (std::env::current_exe()?, arguments.seed.unwrap_or_else(new_seed));
+    let tool = std::env::current_exe()?;
+    let seed = arguments.seed.unwrap_or_else(new_seed);
     let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
     if let Some(left) = discovered.iter().flat_map(|found| &found.leftovers).next() {
         let reason =
@@ -167,7 +169,9 @@ fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
     let paths: String =
         paths.iter().filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display()))).collect();
     let tls = if arguments.tls { " --tls" } else { "" };
-    let (target, monitoring, fail_on) = (arguments.target.flags(), arguments.monitoring.flags(), arguments.gate.fail_on.flag());
+    let target = arguments.target.flags();
+    let monitoring = arguments.monitoring.flags();
+    let fail_on = arguments.gate.fail_on.flag();
     format!("{call} run {} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}", arguments.scenario)
 }
 

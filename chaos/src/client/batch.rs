@@ -28,7 +28,8 @@ impl Client {
         beside: impl Fn(&Request, OpId, u64) -> Option<Record>,
     ) -> Result<Vec<(OpId, Outcome)>, HistoryClosed> {
         let BatchCall { session, intended_ns, node, purpose, requests } = call;
-        let (recorder, at_ns) = (&self.recorder, self.recorder.now_ns());
+        let recorder = &self.recorder;
+        let at_ns = self.recorder.now_ns();
         let mut sent: Vec<SentCall> = Vec::with_capacity(requests.len());
         for request in requests {
             let op = recorder.next_op();
@@ -67,7 +68,8 @@ impl Client {
         let failure = match tokio::time::timeout(limits::BATCH_TIMEOUT, client.submit_batch(batch)).await {
             Ok(Ok(response)) => {
                 let mut results = response.into_inner().results.into_iter();
-                let (got, wanted) = (results.len(), requests.len());
+                let got = results.len();
+                let wanted = requests.len();
                 if got != wanted {
                     self.late_responses
                         .record_violation(format!("node {node}: batch {batch_id} got {got} results for {wanted} commands"));

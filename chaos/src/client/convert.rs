@@ -154,7 +154,8 @@ pub(super) fn voided(response: v1::VoidOrderResponse) -> Outcome {
 }
 
 pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
-    let (number, code) = (response.number, response.code.into());
+    let number = response.number;
+    let code = response.code.into();
     let answer = series_code(&response.series_code).map(|series| WriteAnswer::Stamped { series, number, code });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "StampDocument")
 }

@@ -66,7 +66,8 @@ mod tests {
         let failed = FailedCalls::default();
         failed.note(1, 0, &CallResult::Sent(OpId(1), refused("STOCK_EXHAUSTED")));
         assert_eq!(failed.above(0), None);
-        let (not_done, unknown) = (Outcome::NotDone { reason: "NO_LEADER".into() }, Outcome::Unknown { why: "reset".into() });
+        let not_done = Outcome::NotDone { reason: "NO_LEADER".into() };
+        let unknown = Outcome::Unknown { why: "reset".into() };
         for outcome in [refused("NOT_PERMITTED"), not_done, unknown] {
             failed.note(2, 7_000_000, &CallResult::Sent(OpId(1), outcome));
         }

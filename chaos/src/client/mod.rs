@@ -283,7 +283,8 @@ impl Client {
         call: Call,
         beside: Option<ExtraRecord>,
     ) -> Result<CallResult, HistoryClosed> {
-        let (node, deadline) = (self.node(call.node), deadline_after(unknowns, self.attempt_deadline));
+        let node = self.node(call.node);
+        let deadline = deadline_after(unknowns, self.attempt_deadline);
         // All calls on a stream have one deadline.
         let leaves_stream = matches!(call.way, Transport::Stream) && deadline > self.attempt_deadline;
         let call = if leaves_stream { Call { way: Transport::Unary { deadline_on_wire: true }, ..call } } else { call };
@@ -313,7 +314,9 @@ impl Client {
 
     /// A malformed response is also a protocol violation, or else a retry over gRPC would hide it.
     fn call_rest(&self, node: &NodeClient, request: Request, deadline: Option<Duration>) -> BoxFuture<'static, Outcome> {
-        let (id, rest, late_responses) = (node.node, node.rest.get(), Arc::clone(&self.late_responses));
+        let id = node.node;
+        let rest = node.rest.get();
+        let late_responses = Arc::clone(&self.late_responses);
         let receipts = Arc::clone(&self.receipts);
         Box::pin(async move {
             rest.call(&request, deadline, &receipts).await.unwrap_or_else(|malformed| {
@@ -339,7 +342,9 @@ impl Client {
     /// Records that the product may send `request` on the tool's behalf until the returned guard is
     /// dropped. Its outcome is then unknown.
     pub(crate) fn expect_indirect(&self, session: u32, request: Request) -> Result<SentCall<'_>, HistoryClosed> {
-        let (op, node, way) = (self.recorder.next_op(), self.nodes[0].node, Transport::Unary { deadline_on_wire: false });
+        let op = self.recorder.next_op();
+        let node = self.nodes[0].node;
+        let way = Transport::Unary { deadline_on_wire: false };
         let call = Call { session, intended_ns: self.recorder.now_ns(), node, purpose: Purpose::Indirect, request, way };
         record_invoke(&self.recorder, op, &call, 0, None)?;
         Ok(SentCall { op, recorder: &self.recorder, is_settled: false })
@@ -456,10 +461,12 @@ mod tests {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
-            (clients.attempt_deadline, clients.connection_calls_max) = (crate::scenario::Span::from_millis(5), 1);
+            clients.attempt_deadline = crate::scenario::Span::from_millis(5);
+            clients.connection_calls_max = 1;
         });
         let send = async |request: &Request| {
-            let (request, way) = (request.clone(), Transport::Unary { deadline_on_wire: false });
+            let request = request.clone();
+            let way = Transport::Unary { deadline_on_wire: false };
             let call = Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request, way };
             let Ok(CallResult::Sent(_, outcome)) = market.client.send(call, None).await else { panic!("it is in the history") };
             outcome

@@ -41,7 +41,8 @@ pub(super) fn midtrans(call: &Call, server_key: &str) -> Value {
 
 /// Midtrans identifies a payment by the merchant's order id, which begins with the ledger's.
 fn midtrans_charge(order_id: &str, amount_idr: i64, fee_idr: i64, server_key: &str) -> Value {
-    let (status_code, gross_amount) = ("200", decimal(amount_idr));
+    let status_code = "200";
+    let gross_amount = decimal(amount_idr);
     let digest = Sha512::digest(format!("{order_id}{status_code}{gross_amount}{server_key}"));
     let signature = digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let mut body = json!({

@@ -13,7 +13,8 @@ pub(crate) struct Renewing<T> {
 
 impl<T: Clone> Renewing<T> {
     pub(crate) fn new(address: &NodeAddress, connect: impl Fn(&NodeAddress) -> T + Send + Sync + 'static) -> Self {
-        let (renewal, address) = (Renewal::of(&address.door), address.clone());
+        let renewal = Renewal::of(&address.door);
+        let address = address.clone();
         let connect = move || connect(&address);
         Self { current: Mutex::new((renewal, connect())), connect: Box::new(connect) }
     }

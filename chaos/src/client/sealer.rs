@@ -74,7 +74,8 @@ impl SealerClient {
 
     /// Sends the request once. `key` is the value of `Authorization`.
     pub(crate) async fn send(&self, upload: &Upload, key: Option<&HeaderValue>) -> Response {
-        let (_in_flight, began) = (self.uploads.subscribe(), Instant::now());
+        let _in_flight = self.uploads.subscribe();
+        let began = Instant::now();
         self.uploads.send_replace(());
         let late = || Response { reason: "NO_RESPONSE".to_owned(), ..Response::default() };
         let response = timeout(limits::UPLOAD_DEADLINE, self.exchange(upload, key)).await.unwrap_or_else(|_| late());

@@ -74,7 +74,9 @@ impl Stream {
 /// gone.
 async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut sender: Sender) {
     let connect = || issuance_client(&address.client, &address.door);
-    let (mut renewal, mut client, mut is_renewed) = (Renewal::of(&address.door), connect(), false);
+    let mut renewal = Renewal::of(&address.door);
+    let mut client = connect();
+    let mut is_renewed = false;
     loop {
         if is_renewed || renewal.take() {
             client = connect();
@@ -120,9 +122,11 @@ async fn serve(
 ) -> Result<bool, HistoryClosed> {
     let mut sent = SentBatches::default();
     let mut batch: Vec<Submission> = Vec::new();
-    let (mut send_at, mut is_renewed) = (None, false);
+    let mut send_at = None;
+    let mut is_renewed = false;
     while !(is_renewed && batch.is_empty() && sent.waiting.is_empty()) {
-        let (next_deadline, next_forgotten) = (sent.next_deadline(), sent.next_forgotten());
+        let next_deadline = sent.next_deadline();
+        let next_forgotten = sent.next_forgotten();
         tokio::select! {
             biased;
             message = inbound.message() => match message {

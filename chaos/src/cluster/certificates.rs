@@ -119,7 +119,9 @@ impl Certificates {
         if !scenario.cluster.tls {
             return Ok(None);
         }
-        let (program, cluster_name, run) = (program.to_owned(), cluster_name.to_owned(), run.to_owned());
+        let program = program.to_owned();
+        let cluster_name = cluster_name.to_owned();
+        let run = run.to_owned();
         let issuer = Issuer { program, cluster_name, nodes: scenario.cluster.nodes, run, journal: journal.clone() };
         Self::create(issuer).await.map(Some).context("creating the certificates")
     }

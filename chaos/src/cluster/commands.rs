@@ -69,7 +69,8 @@ impl Runner {
         let mut unfinished = KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
         unfinished.0.take_if(|_| ended.is_ok());
-        let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.output_path.display());
+        let limit_s = limits::COMMAND_DEADLINE.as_secs();
+        let log = self.output_path.display();
         let see = || format!("see {log}{}", self.last_line_after(start));
         let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: {}", see()))??;
         ensure!(status.success(), "the command `{shown}` failed with {status}: {}", see());
@@ -220,7 +221,8 @@ mod tests {
     #[tokio::test]
     async fn undo_is_journalled_first_and_survives_failed_command() {
         let folder = tempfile::tempdir().unwrap();
-        let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
+        let printed = folder.path().join("commands.log");
+        let journal = Journal::create(folder.path()).unwrap();
         let runner = Runner { output_path: printed.clone(), journal };
         let recall = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
         let error = runner.run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall).await.unwrap_err();
@@ -237,7 +239,8 @@ mod tests {
     #[tokio::test]
     async fn command_returns_despite_background_process() {
         let folder = tempfile::tempdir().unwrap();
-        let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
+        let printed = folder.path().join("commands.log");
+        let journal = Journal::create(folder.path()).unwrap();
         let runner = Runner { output_path: printed, journal };
         let pid = folder.path().join("pid");
         let script = format!("sleep 600 & echo $! > {}", pid.display());

@@ -42,7 +42,9 @@ impl Member {
 
     pub(super) fn address(&self, dialer: Dialer) -> NodeAddress {
         let Ports { client, admin, webhook, .. } = self.ports;
-        let (client, admin, webhook) = (loopback(client), loopback(admin), loopback(webhook));
+        let client = loopback(client);
+        let admin = loopback(admin);
+        let webhook = loopback(webhook);
         NodeAddress { node: self.id, client, admin, webhook, door: dialer }
     }
 }
@@ -85,7 +87,8 @@ impl SecretFiles {
 pub(super) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
     let key_file = folder.join("xendit.key");
     std::fs::write(&key_file, "drill-api-key\n").with_context(|| format!("writing {}", key_file.display()))?;
-    let (address, key_file) = (address.to_string(), key_file.display().to_string());
+    let address = address.to_string();
+    let key_file = key_file.display().to_string();
     let same_address = address.clone();
     Ok(toml::toml! {
         [gateways]
@@ -141,7 +144,8 @@ pub(super) fn node_file(
 pub(super) fn addresses(member: &Member, members: &[Member], dial: &dyn Fn(u16) -> Option<SocketAddr>) -> Table {
     let members: Vec<Value> = members.iter().map(|other| member_entry(other, dial(other.id))).collect();
     let [client, admin, webhook] = [member.ports.client, member.ports.admin, member.ports.webhook].map(loopback);
-    let (peer, metrics) = (member.peer().to_string(), member.metrics());
+    let peer = member.peer().to_string();
+    let metrics = member.metrics();
     toml::toml! {
         [cluster]
         members = members

@@ -112,7 +112,8 @@ impl ClusterFile {
     /// The file cannot be read, or as [`Self::parse`].
     pub fn load(path: &Path) -> anyhow::Result<Self> {
         let read = || {
-            let (text, path) = (std::fs::read_to_string(path)?, path.canonicalize()?);
+            let text = std::fs::read_to_string(path)?;
+            let path = path.canonicalize()?;
             Self::parse(text, path.parent().unwrap_or(Path::new(".")))
         };
         read().with_context(|| format!("cluster file {}", path.display()))
@@ -149,7 +150,8 @@ impl ClusterFile {
         ensure!(ids.len() == file.nodes.len(), "nodes.id: two nodes have the same id");
         ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
         let nodes = file.nodes.iter().map(|node| external_node(node, &file.commands, credentials));
-        let (nodes, commands) = (nodes.collect::<anyhow::Result<_>>()?, &file.commands);
+        let nodes = nodes.collect::<anyhow::Result<_>>()?;
+        let commands = &file.commands;
         let cuts = link_commands(&file.nodes, ["cut", "heal"], [&commands.cut, &commands.heal], "cut")?;
         let impairments =
             link_commands(&file.nodes, ["impair", "restore"], [&commands.impair, &commands.restore], "impairment")?;
@@ -223,7 +225,8 @@ impl ClusterFile {
         );
         ensure!(scenario.traffic.bulk.is_none(), "traffic.bulk is supported only on nodes that the tool starts itself");
         ensure!(!scenario.traffic.reconcile, "traffic.reconcile is supported only on nodes that the tool starts itself");
-        let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
+        let nodes = self.nodes.len();
+        let wanted = scenario.cluster.nodes;
         ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
         let share = scenario.traffic.shares.through_webhook;
         // A live drill does without webhooks if it must.
@@ -297,7 +300,8 @@ impl Credentials {
 }
 
 fn with_absolute_credentials(text: String, folder: &Path) -> anyhow::Result<String> {
-    let (mut file, mut text): (toml::Table, _) = (text.parse()?, text);
+    let mut file: toml::Table = text.parse()?;
+    let mut text = text;
     for key in ["tls_dir", "api_key_file"] {
         if let Some(toml::Value::String(path)) = file.get_mut(key) {
             *path = std::path::absolute(folder.join(&*path))?.display().to_string();
@@ -396,7 +400,8 @@ fn undoable_command(
         let words = template.iter().map(|word| expand(word, &values)).collect::<anyhow::Result<Vec<_>>>();
         words.with_context(|| format!("commands.{name}, for {what}"))
     };
-    let (one, command) = (line(does, one)?, line(undoes, other)?);
+    let one = line(does, one)?;
+    let command = line(undoes, other)?;
     Ok(Some((one, UndoCommand { what, command })))
 }
 

@@ -47,7 +47,8 @@ impl Links {
         impairment: &Impairment,
         lasts: Duration,
     ) -> anyhow::Result<()> {
-        let (netem, seconds) = (to_netem(impairment), (lasts + limits::COMMAND_DEADLINE).as_secs().to_string());
+        let netem = to_netem(impairment);
+        let seconds = (lasts + limits::COMMAND_DEADLINE).as_secs().to_string();
         self.inject(&self.impairments, directions, |word| word.replace(NETEM, &netem).replace(SECONDS, &seconds)).await
     }
 

@@ -113,7 +113,8 @@ impl LocalProcess {
         life.record_start(pid)?;
         // A namespace has its ports to itself.
         let config = self.resources.namespace.is_none().then(|| self.files.config.clone());
-        let (ports, state) = (self.ports.clone(), life.clone());
+        let ports = self.ports.clone();
+        let state = life.clone();
         Ok(wait_for_exit(child, life.clone(), self.journal.clone(), undo, move || {
             ports.take(config.and_then(|config| listen_addresses(&config)).unwrap_or_default());
             state.set_fatal_message(output.fatal_message());
@@ -142,7 +143,8 @@ impl Output {
 
     /// The last error or panic that it printed, as one line.
     pub(super) fn fatal_message(&self) -> Option<String> {
-        let (mut file, mut tail) = (File::open(&self.path).ok()?, Vec::new());
+        let mut file = File::open(&self.path).ok()?;
+        let mut tail = Vec::new();
         let from_byte = file.metadata().ok()?.len().saturating_sub(Self::TAIL_BYTES).max(self.from_byte);
         file.seek(SeekFrom::Start(from_byte)).and_then(|_| file.read_to_end(&mut tail)).ok()?;
         let tail = String::from_utf8_lossy(&tail);
@@ -230,7 +232,8 @@ mod tests {
     #[test]
     fn fatal_message_is_that_of_the_last_process() {
         let folder = tempfile::tempdir().unwrap();
-        let (path, earlier) = (folder.path().join("stderr.log"), "error: old\n next: none\n");
+        let path = folder.path().join("stderr.log");
+        let earlier = "error: old\n next: none\n";
         std::fs::write(&path, earlier).unwrap();
         let output = Output::from_now(path.clone());
         assert_eq!(output.fatal_message(), None);

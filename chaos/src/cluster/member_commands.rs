@@ -47,7 +47,9 @@ struct Added {
 impl MemberCommands {
     pub(super) fn new(program: &Path, members: &[Member], cluster_name: &str, folder: &Path, journal: Journal) -> Self {
         let admins: Vec<String> = members.iter().map(|member| loopback(member.ports.admin)).collect();
-        let (program, cluster_name, folder) = (program.to_owned(), cluster_name.to_owned(), folder.to_owned());
+        let program = program.to_owned();
+        let cluster_name = cluster_name.to_owned();
+        let folder = folder.to_owned();
         Self { program, admins: admins.join(","), tls_dir: None, cluster_name, folder, journal }
     }
 
@@ -71,7 +73,9 @@ impl MemberCommands {
     /// # Errors
     /// As [`Self::add`].
     pub async fn replace(&self, old: u64, new: u64) -> anyhow::Result<()> {
-        let (old, new, wait) = (old.to_string(), new.to_string(), format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs()));
+        let old = old.to_string();
+        let new = new.to_string();
+        let wait = format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs());
         self.run(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
     }
 
@@ -173,7 +177,8 @@ impl Cluster {
     /// Returns its `Authorization`. The key is never in the run's folder.
     pub(super) async fn create_portal_key(&self, name: &str) -> anyhow::Result<HeaderValue> {
         let folder = tempfile::Builder::new().prefix("stampede-drill-").tempdir()?;
-        let (file, admins) = (folder.path().join("portal.key"), self.joined_addresses(|address| address.admin));
+        let file = folder.path().join("portal.key");
+        let admins = self.joined_addresses(|address| address.admin);
         let tls_dir = self.certificates().map(Certificates::admin_folder);
         self.operate(&["key", "create", "portal", name], |command| {
             command.arg("--file").arg(&file).args(["--admin", &admins]).args(tls_arguments(tls_dir.as_deref()))
@@ -210,7 +215,8 @@ impl Cluster {
         add_flags: impl FnOnce(&mut Command) -> &mut Command,
     ) -> anyhow::Result<()> {
         let LocalProcess { binaries, journal, files, .. } = self.nodes[0].local()?;
-        let (mut command, shown) = (Command::new(&binaries.node), format!("stampede {}", words.join(" ")));
+        let mut command = Command::new(&binaries.node);
+        let shown = format!("stampede {}", words.join(" "));
         // The user's own credentials are those of another cluster.
         command.env_remove("STAMPEDE_TLS_DIR").env_remove("STAMPEDE_API_KEY_FILE");
         add_flags(command.args(words).current_dir(&files.directory));

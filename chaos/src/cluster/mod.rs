@@ -106,7 +106,8 @@ impl Cluster {
         folder: &RunFolder,
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
-        let (root, claim) = (folder.root().canonicalize()?, ports::claim(scenario.cluster.nodes)?);
+        let root = folder.root().canonicalize()?;
+        let claim = ports::claim(scenario.cluster.nodes)?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog = Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
         let member = |(ports, id)| config::Member { id, host: network::host(scenario.network.back_end, id), ports };
@@ -141,13 +142,17 @@ impl Cluster {
             let mut settings = certificates.as_ref().map(|tls| tls.node_settings(member.id)).transpose()?.unwrap_or_default();
             merge(&mut settings, &overrides);
             let text = config::node_file(member, &members, &dial, &data, &secrets, &settings)?;
-            let (config, admin_tls_dir) = (directory.join("node.toml"), admin_tls_dir.clone());
+            let config = directory.join("node.toml");
+            let admin_tls_dir = admin_tls_dir.clone();
             let files = Files { config, metrics: member.metrics(), admin_tls_dir, directory, data };
             std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
             let dialer = Dialer::to(namespace.as_ref()).with_identity(certificates.as_ref().map(Certificates::identity));
-            let (address, own) = (member.address(dialer), NodeResources { disk, namespace, group });
-            let (binaries, has_previous_program) = (binaries.clone(), scenario.faults.upgrade().into());
-            let (journal, ports) = (journal.clone(), ports::Hold::default());
+            let address = member.address(dialer);
+            let own = NodeResources { disk, namespace, group };
+            let binaries = binaries.clone();
+            let has_previous_program = scenario.faults.upgrade().into();
+            let journal = journal.clone();
+            let ports = ports::Hold::default();
             let local = LocalProcess { binaries, files, resources: own, journal, has_previous_program, ports };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }

@@ -300,7 +300,8 @@ impl Node {
 
     /// The node's resource use, or `None` if it is down or external.
     pub async fn footprint(&self) -> Option<Footprint> {
-        let (data, pid) = (self.data().ok()?.to_owned(), self.state.pid()?);
+        let data = self.data().ok()?.to_owned();
+        let pid = self.state.pid()?;
         tokio::task::spawn_blocking(move || footprint::of(pid, &data)).await.ok()?
     }
 
@@ -397,7 +398,8 @@ impl Node {
     /// # Errors
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn set_clock(&self, clock: Clock) -> Result<(), NodeUnavailable> {
-        let (id, Clock { ahead_ms, gain_ppm }) = (self.id(), clock);
+        let id = self.id();
+        let Clock { ahead_ms, gain_ppm } = clock;
         let mut drill = self.drill.get();
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {

@@ -108,7 +108,8 @@ mod tests {
 
     #[test]
     fn held_port_refuses_connections_and_listeners_until_it_is_released() {
-        let (claim, hold) = (claim(1).unwrap(), Hold::default());
+        let claim = claim(1).unwrap();
+        let hold = Hold::default();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, claim.ports[0].client));
         // A probe's socket may live on in a process that another test is starting.
         let start = std::time::Instant::now();

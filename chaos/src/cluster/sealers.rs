@@ -87,7 +87,8 @@ impl Cluster {
             tempfile::Builder::new().prefix("stampede-drill-").permissions(Permissions::from_mode(0o700)).tempdir()?;
         let signing = secrets.path().join("signing");
         self.operate(&["cert", "signing"], |command| command.args(["--name", "Drill issuer", "--out"]).arg(&signing)).await?;
-        let (certificate, key) = (signing.join("signing.crt"), signing.join("signing.key"));
+        let certificate = signing.join("signing.crt");
+        let key = signing.join("signing.key");
         fs::copy(&certificate, folder.signing_certificate()).context("copying the signing certificate")?;
         let tls_dir = OptionFuture::from(self.certificates().map(Certificates::issue_to_sealers)).await.transpose()?;
         let servers = self.joined_addresses(|address| address.client);

@@ -19,7 +19,8 @@ use crate::say;
 /// # Errors
 /// The folder is not there, or cannot be read.
 pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Exit> {
-    let (mut is_clean, mut at_work) = (true, 0);
+    let mut is_clean = true;
+    let mut at_work = 0;
     for run in runs(folder)? {
         let name = run.display();
         let healed = match heal_if_idle(&run, confirmed) {

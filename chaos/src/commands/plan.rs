@@ -54,7 +54,8 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
 }
 
 fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subject<'_>) -> std::fmt::Result {
-    let (phases, traffic) = (&scenario.phases, &scenario.traffic);
+    let phases = &scenario.phases;
+    let traffic = &scenario.traffic;
     writeln!(text, "scenario   {}, seed {seed}", scenario.name)?;
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
     write_cluster(text, scenario, subject)?;
@@ -82,7 +83,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subjec
         write_faults(text, scenario, together, "at")?;
     }
     for when in &plan.when {
-        let (times, within_s, apart_ms) = (when.rounds.len(), when.within_ms / 1_000, when.apart_ms);
+        let times = when.rounds.len();
+        let within_s = when.within_ms / 1_000;
+        let apart_ms = when.apart_ms;
         writeln!(
             text,
             "  when {}: at most {times} times (must take effect {} times), in the first {within_s} s, {apart_ms} ms apart from other faults",
@@ -160,7 +163,10 @@ fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault
     };
     for fault in together {
         let beside = fault.beside.map(|other| format!("  (during fault {other})")).unwrap_or_default();
-        let (number, kind, at_ms, lasts_ms) = (fault.number, fault.kind.name(), fault.at_ms, fault.lasts_ms);
+        let number = fault.number;
+        let kind = fault.kind.name();
+        let at_ms = fault.at_ms;
+        let lasts_ms = fault.lasts_ms;
         let planned = format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
         writeln!(text, "  {planned}  nodes unaffected: {left} of {nodes}{beside}{refused}")?;
     }

@@ -95,7 +95,8 @@ struct Done {
 /// A scenario is unknown or invalid.
 pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     let start = Instant::now();
-    let (mut can_run, mut not_held) = (Vec::new(), Vec::new());
+    let mut can_run = Vec::new();
+    let mut not_held = Vec::new();
     for loaded in load(&options.scenarios)? {
         match doctor::missing(&loaded.scenario, &options.binaries.node) {
             None => can_run.push(loaded),
@@ -155,7 +156,8 @@ fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
 
 /// Runs `jobs` at a time, starting them in order. A worker stops after an interrupted run.
 fn run_concurrently<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
-    let (waiting, done) = (Mutex::new(runs.into_iter()), Mutex::new(Vec::new()));
+    let waiting = Mutex::new(runs.into_iter());
+    let done = Mutex::new(Vec::new());
     // The lock is released before the run starts.
     let next = || waiting.lock().next();
     let work = || {
@@ -175,9 +177,12 @@ fn run_concurrently<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Don
 
 fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> Done {
     let Loaded { source, scenario, text } = one.loaded;
-    let (name, seed, begun) = (&scenario.name, one.seed, Instant::now());
+    let name = &scenario.name;
+    let seed = one.seed;
+    let begun = Instant::now();
     let command = format!("stampede-chaos run {source} --seed {seed}{}", fail_on.flag());
-    let (scenario, text) = (scenario.clone(), text.clone());
+    let scenario = scenario.clone();
+    let text = text.clone();
     let nodes = Nodes::Started(options.binaries.clone());
     let options = run::Options { scenario, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
     let result = drill_watching(None, fail_on, &options, interrupt);
@@ -247,7 +252,9 @@ mod tests {
 
     #[test]
     fn jobs_limits_concurrency() {
-        let (at_work, most, meet) = (AtomicUsize::new(0), AtomicUsize::new(0), Barrier::new(3));
+        let at_work = AtomicUsize::new(0);
+        let most = AtomicUsize::new(0);
+        let meet = Barrier::new(3);
         let done = run_concurrently((0..9).collect(), 3, |number| {
             most.fetch_max(at_work.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             // Each run waits until three are in progress.

@@ -21,7 +21,8 @@ impl Injection<'_> {
             partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
         let term = targets.iter().map(|target| target.term).max().unwrap_or_default();
         links.cut(&directions).await?;
-        let (begun, lasts) = (Instant::now(), self.fault.lasts());
+        let begun = Instant::now();
+        let lasts = self.fault.lasts();
         for target in targets {
             self.record_stage(FaultStage::Injected, *target)?;
         }

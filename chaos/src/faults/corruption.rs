@@ -57,7 +57,9 @@ impl Injection<'_> {
                         took_effect = true;
                         sleep(self.fault.lasts()).await;
                     } else {
-                        let (exit, fault, node) = (node.describe(exit), self.fault.number, target.node);
+                        let exit = node.describe(exit);
+                        let fault = self.fault.number;
+                        let node = target.node;
                         let wrong = format!("exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}");
                         problems.push(format!("fault {fault}: node {node} {wrong}"));
                     }

@@ -157,7 +157,8 @@ impl Injection<'_> {
         }
         self.record_stage(FaultStage::Injected, target)?;
         let mut rng = ChaCha8Rng::seed_from_u64(self.fault.choice.into());
-        let (end, mut took_effect) = (Instant::now() + self.fault.lasts(), false);
+        let end = Instant::now() + self.fault.lasts();
+        let mut took_effect = false;
         while Instant::now() < end {
             node.start().await?;
             let is_starting = node.wait_ready(rng.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();

@@ -66,7 +66,8 @@ impl Injection<'_> {
     /// Nearly every write waits for the end of a stall.
     pub(super) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
         let delay = self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
-        let ((_, disk), end) = (self.disk_of(target)?, Instant::now() + self.fault.lasts());
+        let (_, disk) = self.disk_of(target)?;
+        let end = Instant::now() + self.fault.lasts();
         self.record_stage(FaultStage::Injected, target)?;
         // A freeze that fails ends the run.
         self.record_stage(FaultStage::Effective, target)?;
@@ -111,7 +112,8 @@ impl Injection<'_> {
         node.will_end();
         disk.fill()?;
         self.record_stage(FaultStage::Injected, target)?;
-        let (end, half) = (Instant::now() + self.fault.lasts(), self.fault.lasts() / 2);
+        let end = Instant::now() + self.fault.lasts();
+        let half = self.fault.lasts() / 2;
         let mut exit = node.wait_down(half).await;
         if exit.is_none() {
             disk.fill()?;
@@ -148,7 +150,8 @@ impl Injection<'_> {
                 continue;
             }
             took_effect = false;
-            let (fault, within) = (self.fault.number, limits::LOW_DISK_REACTION_TIMEOUT);
+            let fault = self.fault.number;
+            let within = limits::LOW_DISK_REACTION_TIMEOUT;
             problems.push(format!("fault {fault} ({}): node {} did not react within {within:?}", kind.name(), target.node));
         }
         sleep(self.fault.lasts()).await;
@@ -163,7 +166,9 @@ impl Injection<'_> {
 
     fn unexpected_exit_message(&self, target: Target, exit: Option<Exit>) -> String {
         let how = exit.map_or("did not exit".to_owned(), |exit| format!("exited with {exit}"));
-        let (fault, kind, node) = (self.fault.number, self.fault.kind.name(), target.node);
+        let fault = self.fault.number;
+        let kind = self.fault.kind.name();
+        let node = target.node;
         format!("fault {fault} ({kind}): node {node} {how}; expected exit code {STORAGE_IO}")
     }
 

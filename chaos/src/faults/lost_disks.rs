@@ -67,7 +67,8 @@ impl Injection<'_> {
     /// A node with its old id in its configuration waits, and refuses calls to that id. A node
     /// without an id exits at once.
     async fn wait_for_refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
-        let (id, end) = (node.id(), Instant::now() + limits::REFUSAL_TIMEOUT);
+        let id = node.id();
+        let end = Instant::now() + limits::REFUSAL_TIMEOUT;
         let rejoin_hint = format!("stampede member replace {old} --with");
         loop {
             match node.wait_down(POLL_INTERVAL).await {
@@ -117,7 +118,9 @@ impl Injection<'_> {
         accept: impl Fn(&GetStatusResponse) -> bool,
         what: &str,
     ) -> anyhow::Result<u64> {
-        let (id, fault, end) = (node.id(), self.fault.number, Instant::now() + within);
+        let id = node.id();
+        let fault = self.fault.number;
+        let end = Instant::now() + within;
         while Instant::now() < end && node.is_running() {
             if let Some(status) = collect::recorded_status(node, self.recorder).await?.filter(&accept) {
                 return Ok(status.node_id);

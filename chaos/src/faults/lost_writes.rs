@@ -200,7 +200,9 @@ impl Injection<'_> {
     /// Waits until the node has applied `index` and is not in repair. Returns its exit, if it exits
     /// first.
     async fn wait_caught_up(&self, node: &Node, index: u64) -> anyhow::Result<Option<Exit>> {
-        let (fault, id, end) = (self.fault.number, node.id(), Instant::now() + limits::REPAIRED_WITHIN);
+        let fault = self.fault.number;
+        let id = node.id();
+        let end = Instant::now() + limits::REPAIRED_WITHIN;
         while Instant::now() < end {
             if let Some(status) = collect::recorded_status(node, self.recorder).await? {
                 let repair = RepairSample::of(&status);

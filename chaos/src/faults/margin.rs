@@ -29,7 +29,8 @@ pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Targete
         }
         if healthy.len() == usize::from(nodes) || Instant::now() >= until {
             let names: Vec<&str> = aimed.iter().map(|one| one.fault.kind.name()).collect();
-            let (names, healthy) = (names.join(" and "), healthy.len());
+            let names = names.join(" and ");
+            let healthy = healthy.len();
             return Some(format!(
                 "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({healthy} healthy); {needed} must remain"
             ));
@@ -112,7 +113,9 @@ mod tests {
                 .collect();
             remaining_count(&there.iter().copied().collect(), &aimed, true)
         };
-        let (pause, mute, kill) = (FaultKind::PauseLeader, FaultKind::MuteLeader, FaultKind::KillFollower);
+        let pause = FaultKind::PauseLeader;
+        let mute = FaultKind::MuteLeader;
+        let kill = FaultKind::KillFollower;
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1])]), 2);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (mute, &[1])]), 2, "one node, twice");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (kill, &[2])]), 1);

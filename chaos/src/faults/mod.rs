@@ -301,7 +301,8 @@ impl Injection<'_> {
     /// Takes effect when a notification is due and not sent.
     async fn withhold_notifications(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
-        let (begun, lasts) = (Instant::now(), self.fault.lasts());
+        let begun = Instant::now();
+        let lasts = self.fault.lasts();
         let trouble = self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
         note(FaultStage::Injected)?;
         let took_effect = poll_until(lasts, || async { trouble.keeps_one_back() }).await;
@@ -318,7 +319,8 @@ impl Injection<'_> {
         let node = self.cluster.node(target.node);
         // If the node has exited meanwhile, the supervisor restarts it.
         let answers = poll_until(node.restart_deadline(), || async { node.status().await.is_some() }).await;
-        let (fault, node_id) = (self.fault.number, target.node);
+        let fault = self.fault.number;
+        let node_id = target.node;
         ensure!(answers, NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond")));
         node.wait_ready(node.restart_deadline()).await?;
         if self.fault.kind.ends() {

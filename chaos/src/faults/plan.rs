@@ -90,7 +90,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }
     for (one, at_ms) in scenario.faults.at.iter().flat_map(|one| repeat(one).zip(one.times_ms(scenario.phases.faults))) {
         let choice = one.choice.unwrap_or(choice_for(one.kind, rng.random()));
-        let (lasts_ms, parameters) = (one.lasts.ms(), one.parameters());
+        let lasts_ms = one.lasts.ms();
+        let parameters = one.parameters();
         let fault = PlannedFault { number: 0, kind: one.kind, at_ms, lasts_ms, parameters, choice, beside: None };
         drawn.push(DrawnFault { fault, may_be_beside: one.beside });
     }
@@ -109,7 +110,8 @@ struct DrawnFault {
 
 impl DrawnFault {
     fn draw(faults: &RandomFaults, at_ms: u64, rng: &mut ChaCha8Rng) -> Self {
-        let (kind, parameters) = (faults.kind, faults.parameters());
+        let kind = faults.kind;
+        let parameters = faults.parameters();
         let lasts_ms = rng.random_range(faults.lasts_min.ms()..=faults.lasts_max.ms());
         let choice = choice_for(kind, rng.random());
         let fault = PlannedFault { number: 0, kind, at_ms, lasts_ms, parameters, choice, beside: None };
@@ -260,8 +262,11 @@ mod tests {
     fn incompatible_fault_waits_for_active_faults() {
         let (mut scenario, _) = Scenario::load("smoke").expect("built in");
         let [leader, follower, all] = &mut scenario.faults.at[..] else { panic!("three faults") };
-        (leader.kind, leader.lasts) = (FaultKind::PauseLeader, Span::from_millis(9_000));
-        (follower.kind, follower.beside, all.beside) = (FaultKind::IsolateFollower, true, true);
+        leader.kind = FaultKind::PauseLeader;
+        leader.lasts = Span::from_millis(9_000);
+        follower.kind = FaultKind::IsolateFollower;
+        follower.beside = true;
+        all.beside = true;
         let beside = |scenario: &Scenario| plan(scenario, 1).faults.iter().map(|fault| fault.beside).collect::<Vec<_>>();
         assert_eq!(beside(&scenario), [None, Some(1), Some(1)]);
         scenario.faults.at[2].kind = FaultKind::SlowLeader;
@@ -308,7 +313,8 @@ mod tests {
             if scenario.faults.random.is_empty() && scenario.faults.at.is_empty() {
                 continue;
             }
-            let (nodes, end_ms) = (scenario.cluster.nodes, scenario.phases.faults.ms() + scenario.phases.settle.ms());
+            let nodes = scenario.cluster.nodes;
+            let end_ms = scenario.phases.faults.ms() + scenario.phases.settle.ms();
             let down_ms = |fault: &PlannedFault| {
                 if fault.kind.nodes_left(nodes) > nodes / 2 { 0 } else { fault.lasts_ms + START_MS }
             };

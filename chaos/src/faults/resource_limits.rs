@@ -91,7 +91,8 @@ impl Injection<'_> {
     pub(super) async fn limit_descriptors(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let Some(Limit::Descriptors(spare)) = self.fault.parameters.limit else { bail!("the plan has no descriptor limit") };
         let end = Instant::now() + self.fault.lasts();
-        let (mut took_effect, mut callers) = (false, Vec::new());
+        let mut took_effect = false;
+        let mut callers = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
@@ -119,7 +120,8 @@ impl Injection<'_> {
             let node = self.cluster.node(target.node);
             let is_expected = |exit: Exit| exit.code == Some(STORAGE_IO);
             self.restart_if_exited(node, *target, is_expected, "with exit code 20", problems).await?;
-            let (fault, id) = (self.fault.number, node.id());
+            let fault = self.fault.number;
+            let id = node.id();
             ensure!(
                 poll_until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
                 NodeUnavailable(format!("after fault {fault}: node {id} does not accept new connections"))
@@ -142,7 +144,9 @@ impl Injection<'_> {
         } else {
             let exit = node.wait_down(limits::KILL_DEADLINE).await.context("the stopped process has no exit status")?;
             if !is_expected(exit) {
-                let (fault, kind, id) = (self.fault.number, self.fault.kind.name(), node.id());
+                let fault = self.fault.number;
+                let kind = self.fault.kind.name();
+                let id = node.id();
                 problems.push(format!("fault {fault} ({kind}): node {id} exited with {}, not {expected}", node.describe(exit)));
             }
             node.start().await?;

@@ -23,7 +23,8 @@ impl Injection<'_> {
     /// Takes effect when the old CA is of no use on any node, and no node has restarted.
     pub(super) async fn rotate_certificates(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let certificates = self.cluster.certificates().context("this fault needs cluster.tls")?;
-        let (old, new) = (certificates.current(), certificates.create_authority().await?);
+        let old = certificates.current();
+        let new = certificates.create_authority().await?;
         targets.iter().try_for_each(|target| self.record_stage(FaultStage::Injected, *target))?;
         let missed = match self.rotate(certificates, &old, &new).await {
             Ok(()) => None,
@@ -40,9 +41,12 @@ impl Injection<'_> {
     }
 
     async fn rotate(&self, certificates: &Certificates, old: &Authority, new: &Authority) -> anyhow::Result<()> {
-        let (nodes, both) = (self.cluster.nodes(), [old, new]);
+        let nodes = self.cluster.nodes();
+        let both = [old, new];
         let processes: Vec<_> = nodes.iter().map(Node::pid).collect();
-        let (old_admin, new_admin, strict_admin) = (old.admin(&both)?, new.admin(&both)?, new.admin(&[new])?);
+        let old_admin = old.admin(&both)?;
+        let new_admin = new.admin(&both)?;
+        let strict_admin = new.admin(&[new])?;
         let connect = |node: &Node, identity| admin_client(&node.address().admin, &dialer(node, identity));
 
         certificates.install_on_clients(old, &both)?;
@@ -106,13 +110,15 @@ fn dialer(node: &Node, identity: &Identity) -> Dialer {
 
 /// Whether `identity` trusts the certificate of each port that the tool calls.
 async fn is_trusted_on_every_port(node: &Node, identity: &Identity) -> bool {
-    let (NodeAddress { client, admin, webhook, .. }, connector) = (node.address(), Connector(dialer(node, identity)));
+    let NodeAddress { client, admin, webhook, .. } = node.address();
+    let connector = Connector(dialer(node, identity));
     let ports = [&client, &admin, &webhook].map(String::as_str).into_iter().chain(node.metrics());
     try_join_all(ports.map(|address| connector.open(address))).await.is_ok()
 }
 
 /// Whether the two ports that take client certificates refuse that of `identity`.
 async fn is_refused_on_every_port(node: &Node, identity: &Identity) -> bool {
-    let (NodeAddress { client, admin, .. }, connector) = (node.address(), Connector(dialer(node, identity)));
+    let NodeAddress { client, admin, .. } = node.address();
+    let connector = Connector(dialer(node, identity));
     connector.is_distrusted_by(&client).await && connector.is_distrusted_by(&admin).await
 }

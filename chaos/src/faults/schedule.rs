@@ -158,17 +158,21 @@ mod tests {
     fn twice() -> Plan {
         let (mut scenario, _) = Scenario::load("paid-and-paused").unwrap();
         let when = &mut scenario.faults.when[0];
-        (when.times, when.required) = (2, 2);
-        (when.within, when.apart) = (Some(Span::from_millis(9_000)), Span::from_millis(1_000));
+        when.times = 2;
+        when.required = 2;
+        when.within = Some(Span::from_millis(9_000));
+        when.apart = Span::from_millis(1_000);
         for threshold in when.state.0.values_mut() {
-            (threshold.at_least, threshold.again_below) = (50, None);
+            threshold.at_least = 50;
+            threshold.again_below = None;
         }
         plan(&scenario, 1)
     }
 
     #[test]
     fn all_faults_of_a_condition_target_leader_at_firing() {
-        let (plan, start) = (twice(), Instant::now());
+        let plan = twice();
+        let start = Instant::now();
         let mut schedule = Schedule::new(&plan, start);
         assert!(schedule.fire_condition(&statuses(2, 49), start).is_none());
         let aimed = schedule.fire_condition(&statuses(2, 50), start).unwrap();
@@ -194,7 +198,8 @@ mod tests {
 
     #[test]
     fn condition_respects_times_within_and_apart() {
-        let (plan, start) = (twice(), Instant::now());
+        let plan = twice();
+        let start = Instant::now();
         let mut schedule = Schedule::new(&plan, start);
         let mut fires = |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
         assert!(fires(50, 0));

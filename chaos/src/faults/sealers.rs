@@ -12,7 +12,8 @@ impl Injection<'_> {
     /// and how far the request has come.
     pub(super) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
-        let (sealers, choice) = (self.cluster.sealers(), self.fault.choice);
+        let sealers = self.cluster.sealers();
+        let choice = self.fault.choice;
         let sealer = &sealers[(choice as usize / 100).checked_rem(sealers.len()).context("the run has no sealers")?];
         if timeout(limits::TARGET_WAIT_MAX, sealer.client.wait_mid_request(choice % 100)).await.is_err() {
             return Ok(false);

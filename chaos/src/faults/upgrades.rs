@@ -13,7 +13,8 @@ use crate::scenario::FaultKind;
 impl Injection<'_> {
     /// Takes effect when the node has stopped, if it then starts with another program.
     pub(super) async fn change_program(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let (node, previous) = (self.cluster.node(target.node), self.fault.kind == FaultKind::RollBackNode);
+        let node = self.cluster.node(target.node);
+        let previous = self.fault.kind == FaultKind::RollBackNode;
         if node.has_previous_program() == previous {
             return Ok(false);
         }

@@ -36,10 +36,12 @@ impl Coded for u64 {
     /// Most values take one or two bytes, which cost less to decode than a function call.
     #[inline(always)]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        let (mut value, mut rest) = (0, *input);
+        let mut value = 0;
+        let mut rest = *input;
         for shift in (0..Self::BITS).step_by(7) {
             let Some((&byte, behind)) = rest.split_first() else { break };
-            (value, rest) = (value | Self::from(byte & 0x7f) << shift, behind);
+            value = value | Self::from(byte & 0x7f) << shift;
+            rest = behind;
             // The tenth byte can hold only one bit.
             if byte < if shift == Self::BITS - 1 { 2 } else { 0x80 } {
                 *input = rest;

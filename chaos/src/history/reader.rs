@@ -121,7 +121,8 @@ impl<R: Read> HistoryReader<R> {
     fn fill(&mut self, wanted: usize) -> io::Result<&[u8]> {
         if self.unread.len() < wanted {
             self.buffer.copy_within(self.unread.clone(), 0);
-            let (left, room) = (self.unread.len(), wanted.max(READ_BYTES));
+            let left = self.unread.len();
+            let room = wanted.max(READ_BYTES);
             self.buffer.resize(room, 0);
             self.unread = 0..left + read_up_to(&mut self.input, &mut self.buffer[left..])?;
         }
@@ -271,7 +272,8 @@ mod tests {
 
     #[test]
     fn torn_error_gives_the_record_count_and_offset() {
-        let (whole, longer) = (a_history_of(2).len(), a_history_of(3));
+        let whole = a_history_of(2).len();
+        let longer = a_history_of(3);
         let tear = HistoryReader::new(&longer[..=whole]).unwrap().find_map(Result::err).unwrap();
         assert_eq!(tear.to_string(), format!("the history is torn after record 2, at byte {whole}"));
     }

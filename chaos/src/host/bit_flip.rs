@@ -100,7 +100,8 @@ impl BitFlips {
 /// There is no write-ahead log, or it cannot be read or written.
 pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
     let newest = journal_tail::newest(database)?;
-    let (journal, file) = (fs::read(&newest)?, File::options().write(true).open(&newest)?);
+    let journal = fs::read(&newest)?;
+    let file = File::options().write(true).open(&newest)?;
     file.write_all_at(&torn_end(&journal, choice), journal.len() as u64)?;
     Ok(file.sync_all()?)
 }
@@ -166,7 +167,8 @@ mod tests {
     fn repair_reaches_hard_link_of_deleted_file() {
         let folder = folder(&[("000012.sst", 50_000)]);
         let damage = BitFlips::draw(folder.path(), false, 1).unwrap().unwrap();
-        let (file, link) = (damage.open().unwrap(), folder.path().join("link"));
+        let file = damage.open().unwrap();
+        let link = folder.path().join("link");
         fs::hard_link(damage.file(), &link).unwrap();
         damage.turn_over_in(&file).unwrap();
         fs::remove_file(damage.file()).unwrap();

@@ -80,7 +80,8 @@ pub(crate) fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
     let mut rng = ChaCha8Rng::seed_from_u64(choice.into());
     let batch = write_batch(next_sequence(&journal), rng.random_range(PAGE_BYTES..=TORN_BYTES_MAX));
     let mut tail = fragments(end, &batch);
-    let (first, last) = (fragment_start(end) / PAGE_BYTES, (end + tail.len() - 1) / PAGE_BYTES);
+    let first = fragment_start(end) / PAGE_BYTES;
+    let last = (end + tail.len() - 1) / PAGE_BYTES;
     // The first and the last page have the headers that say where the batch starts and ends.
     let page = [first, last, rng.random_range(first..=last)][rng.random_range(0..3)];
     let lost = (page * PAGE_BYTES).saturating_sub(end)..((page + 1) * PAGE_BYTES - end).min(tail.len());
@@ -149,7 +150,9 @@ fn write_batch(sequence: u64, bytes: usize) -> Vec<u8> {
 
 /// The bytes that store `batch` at this offset of a file.
 fn fragments(offset: usize, batch: &[u8]) -> Vec<u8> {
-    let (mut stored, mut rest, mut is_first) = (Vec::new(), batch, true);
+    let mut stored = Vec::new();
+    let mut rest = batch;
+    let mut is_first = true;
     while !rest.is_empty() {
         let start = fragment_start(offset + stored.len());
         stored.resize(start - offset, 0);
@@ -162,7 +165,8 @@ fn fragments(offset: usize, batch: &[u8]) -> Vec<u8> {
             (false, true) => LAST,
         };
         stored.extend([&checksum(kind, payload), &payload.len().to_le_bytes()[..2], &[kind], payload].concat());
-        (rest, is_first) = (behind, false);
+        rest = behind;
+        is_first = false;
     }
     stored
 }
@@ -201,7 +205,8 @@ mod tests {
 
     #[test]
     fn tail_is_zeroed_or_cut_inside_or_between_batches() {
-        let (whole, kept) = (journal(&[100, 200, 300, 40_000]), journal(&[100, 200]));
+        let whole = journal(&[100, 200, 300, 40_000]);
+        let kept = journal(&[100, 200]);
         let shape = |choice| {
             // The end was taken in the middle of a write.
             let end = |database: &Path| JournalEnd { file: newest(database).unwrap(), offset: kept.len() + 9 };

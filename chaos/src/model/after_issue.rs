@@ -65,7 +65,8 @@ impl Ledger {
     pub(super) fn void(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Answer {
         let order = &self.orders[&id];
         let paid_by = order.issued.as_ref().expect("the caller has seen that it is issued").paid_by.clone();
-        let (refund_idr, before) = (self.void_refund_idr(order, reason), self.balance(&paid_by));
+        let refund_idr = self.void_refund_idr(order, reason);
+        let before = self.balance(&paid_by);
         self.count_as_void(id, order.valid_stamps());
         self.leave_state(id, OrderState::Voided, place);
         self.totals.orders_voided += 1;
@@ -78,7 +79,8 @@ impl Ledger {
                 if earlier.settled.is_some() {
                     earlier.due.at_ms = self.now_ms;
                 }
-                let (due_idr, paid_idr) = (earlier.due_idr() + refund_idr, earlier.total_idr() - earlier.due_idr());
+                let due_idr = earlier.due_idr() + refund_idr;
+                let paid_idr = earlier.total_idr() - earlier.due_idr();
                 self.owe_again(place, &paid_by, due_idr, paid_idr, self.settlements(&paid_by));
             }
         }
@@ -111,8 +113,8 @@ impl Ledger {
         if self.is_unconfirmed(order) {
             return self.stamp_with_replacement(place, id, document);
         }
-        let (answer, now) =
-            (Answer::Stamped { series: order.series, number: issued.first_number + next as u64 }, self.now(place));
+        let answer = Answer::Stamped { series: order.series, number: issued.first_number + next as u64 };
+        let now = self.now(place);
         self.orders[&id].issued.as_mut().expect("found above").documents.push((document, now));
         self.totals.stampings += 1;
         executed(place, answer)

@@ -69,7 +69,8 @@ impl Ledger {
             self.change_progress(name, Progress::leave_to_clerk);
         }
         let refund = self.refunds.get_mut(name).expect("looked up by the caller");
-        (refund.settled, refund.due.place) = (None, place);
+        refund.settled = None;
+        refund.due.place = place;
         self.refunds_due.insert(place, name.clone());
         self.totals.refunds_due += 1;
         self.totals.refund_due_idr += refund.amount_idr;

@@ -212,7 +212,9 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         }
         Answer::Reversed(reversed) => reversal(reversed.reversal.effect),
         Answer::Corrected(correction) => {
-            let (amount_idr, stamps, loss_idr) = (correction.amount_idr, correction.stamps_voided, correction.loss_idr);
+            let amount_idr = correction.amount_idr;
+            let stamps = correction.stamps_voided;
+            let loss_idr = correction.loss_idr;
             format!("entry of {amount_idr} IDR corrected: {stamps} stamps voided, {loss_idr} IDR lost")
         }
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),

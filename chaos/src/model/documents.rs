@@ -189,7 +189,8 @@ mod tests {
     use crate::model::ledger::tests::{SERIES, pay, place, replayed};
 
     fn from_order(order: u8, document: u8, reference: &str) -> LoggedCommand {
-        let (order, document) = ([order; 16], [document; 32]);
+        let order = [order; 16];
+        let document = [document; 32];
         if reference.is_empty() {
             return LoggedCommand::Client(Request::StampDocument { order, document });
         }
@@ -254,7 +255,8 @@ mod tests {
         ];
         rows.extend((11..19).map(|file| (seal(100, 7, file), "SealRecorded")));
         rows.extend([(seal(100, 7, 19), "SEALS_FULL"), (seal(100, 7, 11), "SealRecorded again")]);
-        let (ledger, key) = (check(rows), wire::stamping_key([7; 32], "a"));
+        let ledger = check(rows);
+        let key = wire::stamping_key([7; 32], "a");
         let verifies = |digest| ledger.verifies_with((SERIES, 100), &key, &digest);
         assert_eq!([[7; 32], [18; 32], [19; 32], key].map(verifies), [true, true, false, false]);
     }

@@ -27,7 +27,8 @@ pub fn events_of(request: &Request, reply: &Reply) -> impl Iterator<Item = Event
     let effects = match &reply.answer {
         _ if reply.replayed => [None, None],
         Answer::Reversed(reversed) => {
-            let (payment, reversal) = (&reversed.payment, &reversed.reversal);
+            let payment = &reversed.payment;
+            let reversal = &reversed.reversal;
             let settlement = || settled(payment, reversal.effect.refund_part_idr, &reversal.reference);
             [reversal.voids_order.then(|| voided(reversed.order, 0)), reversal.settles_refund.then(settlement)]
         }
@@ -140,7 +141,8 @@ fn recovery_events(reply: &Reply) -> Vec<Event> {
 pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
     match (command, &reply.answer) {
         (LoggedCommand::RecordRestore { old_cluster_id, restored_at_ms }, _) => {
-            let (old_cluster_id, restored_at_ms) = (old_cluster_id.to_string(), *restored_at_ms);
+            let old_cluster_id = old_cluster_id.to_string();
+            let restored_at_ms = *restored_at_ms;
             Some(Event::HistoryRestored(admin::RecordRestore { old_cluster_id, restored_at_ms }))
         }
         (LoggedCommand::SkipSerials { series, .. }, &Answer::SerialsSkipped { first_number, end_number }) => {

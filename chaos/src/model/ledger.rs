@@ -298,8 +298,12 @@ impl Ledger {
         if self.needs_new_key() {
             return refused(place, "NEW_KEY_REQUIRED", vec![]);
         }
-        let (opened, gaps, recovery) = (place, Vec::new(), SeriesRecovery::default());
-        let (issued, voided, reserved) = (0, 0, 0);
+        let opened = place;
+        let gaps = Vec::new();
+        let recovery = SeriesRecovery::default();
+        let issued = 0;
+        let voided = 0;
+        let reserved = 0;
         let mut series = Series {
             first_number,
             capacity,

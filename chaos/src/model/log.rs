@@ -137,7 +137,9 @@ impl Log {
     pub(crate) fn read_since(live_index: Option<u64>, exported: &Path, commands: PathBuf) -> io::Result<Self> {
         let mut log = Self { commands, ..Self::default() };
         let mut file = BufWriter::new(File::create(&log.commands)?);
-        let (mut entries, mut at_byte, mut bytes) = (BTreeMap::new(), 0, Vec::new());
+        let mut entries = BTreeMap::new();
+        let mut at_byte = 0;
+        let mut bytes = Vec::new();
         for message in DelimitedReader::<ExportLogResponse>::open(exported)? {
             let message = message?;
             let index = message.log_index;
@@ -340,18 +342,21 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::CancelOrder(cancel) => Request::CancelOrder { order: order_id(&cancel.order_id)? },
         Command::VoidOrder(void) => Request::VoidOrder { order: order_id(&void.order_id)? },
         Command::StampDocument(stamp) => {
-            let (order, document) = (order_id(&stamp.order_id)?, wire::digest(&stamp.document_sha256)?);
+            let order = order_id(&stamp.order_id)?;
+            let document = wire::digest(&stamp.document_sha256)?;
             if !stamp.document_ref.is_empty() {
                 return of_sealer(DocumentCommand::FromOrder { order, document, reference: stamp.document_ref.into() });
             }
             Request::StampDocument { order, document }
         }
         Command::StampFromAccount(stamp) => {
-            let (account, document) = (stamp.account_id.into(), wire::digest(&stamp.document_sha256)?);
+            let account = stamp.account_id.into();
+            let document = wire::digest(&stamp.document_sha256)?;
             return of_sealer(DocumentCommand::FromAccount { account, document, reference: stamp.document_ref.into() });
         }
         Command::RecordSeal(seal) => {
-            let (document, file) = (wire::digest(&seal.document_sha256)?, wire::digest(&seal.sealed_sha256)?);
+            let document = wire::digest(&seal.document_sha256)?;
+            let file = wire::digest(&seal.sealed_sha256)?;
             return of_sealer(DocumentCommand::RecordSeal {
                 serial: (series_code(&seal.series_code)?, seal.number),
                 document,

@@ -109,7 +109,8 @@ impl Ledger {
         details: &PaymentDetails,
         lost_first: Option<u64>,
     ) -> Answer {
-        let (fee_idr, price_idr) = (details.fee_idr, amount_idr - details.fee_idr);
+        let fee_idr = details.fee_idr;
+        let price_idr = amount_idr - details.fee_idr;
         let outcome = self.payment_outcome(id, price_idr, lost_first.is_some());
         self.totals.received_idr += amount_idr;
         let serials = if let Some(reason) = RefundReason::of(outcome) {
@@ -123,8 +124,12 @@ impl Ledger {
             self.totals.fees_idr += fee_idr;
             Some(self.serials(id))
         };
-        let (recorded, recorded_at_ms, aliases, reversals) = (place, self.now_ms, Vec::new(), Vec::new());
-        let (lost_idr, method) = (0, self.payouts.number_of_method(details.method.as_ref()));
+        let recorded = place;
+        let recorded_at_ms = self.now_ms;
+        let aliases = Vec::new();
+        let reversals = Vec::new();
+        let lost_idr = 0;
+        let method = self.payouts.number_of_method(details.method.as_ref());
         let payment =
             Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr, method };
         self.payments.insert(name.clone(), payment);

@@ -32,7 +32,9 @@ impl Ledger {
                 return [Some(voided), (it.refund_idr > 0).then_some(due)];
             }
             LedgerEvent::DocumentStamped(it) => {
-                let (document_sha256, document_ref, series_code) = (it.document_sha256, it.document_ref, it.series_code);
+                let document_sha256 = it.document_sha256;
+                let document_ref = it.document_ref;
+                let series_code = it.series_code;
                 let document = Some(v1::StampedDocument { document_sha256, document_ref, series_code, number: it.number });
                 Some(Event { document, ..self.about_order("document.stamped", it.order_id) })
             }

@@ -126,7 +126,11 @@ mod tests {
         let (mut ledger, _) = restored_with(110);
         assert_eq!(send(&mut ledger, open(SERIES)), Answer::SeriesOpened);
         assert_eq!(send(&mut ledger, open(*b"B24")), Answer::Refused { reason: "FLOOR_REQUIRED".into(), differs: vec![] });
-        let (series, first_number, capacity, face_value_idr, payment_window_ms) = (*b"B24", 100, 10, 1, 1_000);
+        let series = *b"B24";
+        let first_number = 100;
+        let capacity = 10;
+        let face_value_idr = 1;
+        let payment_window_ms = 1_000;
         let open =
             Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor: 103 };
         assert_eq!(send(&mut ledger, open), Answer::SeriesOpened);

@@ -75,7 +75,8 @@ impl Ledger {
             return replay(there.place, answer(name, payment, there));
         }
         let earlier_idr = payment.running_totals(links).last().map_or(0, |(_, total_idr)| total_idr);
-        let (amount_idr, left_idr) = (payment.stated_idr(stated, earlier_idr), payment.amount_idr - earlier_idr);
+        let amount_idr = payment.stated_idr(stated, earlier_idr);
+        let left_idr = payment.amount_idr - earlier_idr;
         // A link is paid from the seller's balance, whatever else went back.
         let is_link = links.contains(reference);
         if amount_idr <= 0 || amount_idr + if is_link { 0 } else { of_kind_idr } > payment.amount_idr {
@@ -101,7 +102,8 @@ impl Ledger {
             self.issued_by(name).map(|(id, order)| (id, u32::try_from(taken_idr / order.value_of(1)).unwrap_or(u32::MAX)));
         let (stamps_voided, voids_order) = paid_for.map_or((0, false), |(id, stamps)| self.revoke(place, id, stamps));
         let effect = ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr: 0 };
-        let (reference, reversed_at_ms) = (reference.clone(), self.now_ms);
+        let reference = reference.clone();
+        let reversed_at_ms = self.now_ms;
         self.payments[name].reversals.push(ReversalSeen {
             reference,
             effect,
@@ -142,7 +144,8 @@ impl Ledger {
     /// Whether a reversal may be the money that `settled` stands for. A clerk may settle what it
     /// refunded at the gateway, and a recovery settles what the lost history's attempts paid.
     fn may_be_settlement(&self, name: &PaymentName, (settled_as, settled): &(Text, Settled), transfer: Transfer) -> bool {
-        let ((reference, kind, is_requested), links) = (transfer, self.paid_links(name));
+        let (reference, kind, is_requested) = transfer;
+        let links = self.paid_links(name);
         let has_link = links.contains(reference) || self.settlements(name).iter().any(|part| links.contains(&part.reference));
         let is_of_attempt = is_requested || self.progress(name).may_have_made(reference);
         kind == ReversalKind::Refund

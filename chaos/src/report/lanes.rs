@@ -117,7 +117,8 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
     let mut bars: Vec<Bar> = Vec::new();
     let mut leads_in = None;
     for sample in evidence.statuses.iter().filter(|sample| sample.node == node) {
-        let (at_ms, leads) = (ms(sample.at_ns), sample.role == NodeRole::Leader);
+        let at_ms = ms(sample.at_ns);
+        let leads = sample.role == NodeRole::Leader;
         match (bars.last_mut(), leads_in == Some(sample.term) && leads) {
             (Some(bar), true) => bar.to_ms = at_ms,
             _ if leads => {

@@ -157,7 +157,8 @@ pub(super) fn over_time(evidence: &Evidence, writes: &[Acknowledged], faults: &[
     let length_ms = evidence.last_ns.div_ceil(MS).max(1);
     let width_ms = SLICE_WIDTHS_MS.into_iter().find(|width_ms| length_ms / width_ms <= SLICES_MAX).unwrap_or(60_000);
     let of = |width_ms| Slices::of(evidence, writes, width_ms, length_ms);
-    let (coarse, fine) = (of(width_ms), of(width_ms / FINER));
+    let coarse = of(width_ms);
+    let fine = of(width_ms / FINER);
     html! {
         p class="hint" {
             "Drag over a time range to zoom in; double-click to see the whole run. Times are in seconds since the start of the run."

@@ -45,7 +45,8 @@ impl BackgroundActors {
         // The model copies its ledger to judge an entry that lacks its approval, so that must be
         // small. Automatic refunds have a policy of their own, and a restore could lose this one.
         let has_approvals = scenario.refunds.is_none() && scenario.disaster.is_none() && scenario.traffic.prefill == 0;
-        let (clerks_market, has_calls) = (Arc::clone(market), scenario.calls.is_some());
+        let clerks_market = Arc::clone(market);
+        let has_calls = scenario.calls.is_some();
         let clerk = tokio::spawn(async move {
             if has_approvals && clerks_market.client.has_second_clerk {
                 incidents::enter_with_approval(&clerks_market).await?;

@@ -30,7 +30,8 @@ async fn watch_until_it_fails(folder: &Path, recorder: &Recorder) -> anyhow::Res
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let (file, at_ns) = (file.clone(), recorder.now_ns());
+        let file = file.clone();
+        let at_ns = recorder.now_ns();
         tokio::task::spawn_blocking(move || write_and_sync(&file)).await??;
         let took_ns = recorder.now_ns().saturating_sub(at_ns);
         recorder.record(Record::MachineSync(MachineSync { at_ns, took_ns }))?;

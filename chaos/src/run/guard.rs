@@ -110,7 +110,9 @@ struct MoneyGuard {
 impl MoneyGuard {
     /// `at_risk_idr` is `None` if no node reports it, which does not reset the timer.
     fn observe(&mut self, at_risk_idr: Option<u64>, now: Instant) -> Option<String> {
-        let (at_risk, above, lasts) = (at_risk_idr?, self.allowed.above_idr, self.allowed.lasts);
+        let at_risk = at_risk_idr?;
+        let above = self.allowed.above_idr;
+        let lasts = self.allowed.lasts;
         if at_risk <= above {
             self.above_since = None;
             return None;
@@ -161,7 +163,8 @@ mod tests {
 
     /// Each poll is a second, whether any node responds, and whether all are expected to exit.
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
-        let (mut silence, start) = (NoContactGuard { allowed: Duration::from_secs(10), last: None }, Instant::now());
+        let mut silence = NoContactGuard { allowed: Duration::from_secs(10), last: None };
+        let start = Instant::now();
         let look =
             |(s, answers, stopping): &(u64, bool, bool)| silence.observe(*answers, *stopping, start + Duration::from_secs(*s));
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
@@ -169,14 +172,17 @@ mod tests {
 
     #[test]
     fn unresponsive_nodes_trip_no_contact() {
-        let (answers, silent) = (|s| (s, true, false), |s| (s, false, false));
+        let answers = |s| (s, true, false);
+        let silent = |s| (s, false, false);
         assert_eq!(silence(&[answers(0), silent(1), silent(10), silent(11)]), [false, false, false, true]);
         assert_eq!(silence(&[answers(0), silent(9), answers(10), silent(20), silent(21)]), [false, false, false, false, true]);
     }
 
     #[test]
     fn starting_or_stopped_nodes_do_not_trip_no_contact() {
-        let (answers, silent, stopping) = (|s| (s, true, false), |s| (s, false, false), |s| (s, false, true));
+        let answers = |s| (s, true, false);
+        let silent = |s| (s, false, false);
+        let stopping = |s| (s, false, true);
         assert_eq!(silence(&[silent(0), silent(30)]), [false, false]);
         assert_eq!(silence(&[answers(0), stopping(5), stopping(60)]), [false, false, false]);
         let started_again = silence(&[answers(0), stopping(5), stopping(60), silent(61), silent(70), silent(71)]);
@@ -186,7 +192,8 @@ mod tests {
     /// Each poll is a second and the reported amount at risk.
     fn money(looks: &[(u64, Option<u64>)]) -> Vec<bool> {
         let allowed = MoneyAtRisk { above_idr: 1_000, lasts: Span::from_millis(5_000) };
-        let (mut money, start) = (MoneyGuard { allowed, above_since: None }, Instant::now());
+        let mut money = MoneyGuard { allowed, above_since: None };
+        let start = Instant::now();
         let look = |(s, at_risk): &(u64, Option<u64>)| money.observe(*at_risk, start + Duration::from_secs(*s));
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }

@@ -42,7 +42,8 @@ impl Load {
             let task = tokio::spawn(run_bulk(Arc::clone(&load), Arc::clone(cluster), is_bulk_done.clone()));
             (load, task)
         });
-        let (market, scenario) = (Arc::clone(market), scenario.clone());
+        let market = Arc::clone(market);
+        let scenario = scenario.clone();
         let with_documents = OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
             let with_accounts = accounts::run_arrivals(&market, &scenario, seed, epoch_ms);

@@ -145,7 +145,8 @@ pub(crate) fn run_watching(
     let ended = runtime.block_on(async {
         let listener = metrics::listen(options.metrics).await?;
         let Some(cluster) = prepare(options, &folder, &recorder, interrupt).await? else { return Ok(RunEnd::Interrupted) };
-        let (cluster, gauges) = (Arc::new(cluster), Arc::new(Gauges::default()));
+        let cluster = Arc::new(cluster);
+        let gauges = Arc::new(Gauges::default());
         let scenario = &options.scenario;
         let watched = RunHandles {
             scenario,

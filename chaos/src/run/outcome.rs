@@ -161,7 +161,8 @@ fn print_verdict(verdict: &Verdict) {
     }
     say!("");
     for failure in &verdict.failures_2024 {
-        let (state, shown_by) = (failure.state(), failure.shown_by.join(" "));
+        let state = failure.state();
+        let shown_by = failure.shown_by.join(" ");
         say!("2024    {:<18} {:>9} checked  {state}  (by {shown_by})", failure.name, failure.checked);
         print_violations(&failure.shown);
     }

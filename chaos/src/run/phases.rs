@@ -185,7 +185,8 @@ async fn start_sealers(
 }
 
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
-    let (shed, max) = (gauges.shed.load(Ordering::Relaxed), scenario.clients.buyers_in_flight_max);
+    let shed = gauges.shed.load(Ordering::Relaxed);
+    let max = scenario.clients.buyers_in_flight_max;
     (shed > 0).then(|| format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"))
 }
 

@@ -32,7 +32,8 @@ pub struct Progress {
 impl Progress {
     #[must_use]
     pub fn new(live: ProgressMode) -> Self {
-        let (effective_faults, is_on_screen) = (AtomicU32::new(0), AtomicBool::new(false));
+        let effective_faults = AtomicU32::new(0);
+        let is_on_screen = AtomicBool::new(false);
         Self { phase: Mutex::new("start"), faults_landed: effective_faults, live, is_on_screen }
     }
 

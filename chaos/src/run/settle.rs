@@ -162,7 +162,10 @@ pub(super) async fn place_fresh_orders(
             continue;
         }
         let mut charge = buyer.payments[0].clone();
-        (charge.notice_delay_ms, charge.repeat_after_ms, charge.loss, charge.overtaken_by) = (0, None, None, None);
+        charge.notice_delay_ms = 0;
+        charge.repeat_after_ms = None;
+        charge.loss = None;
+        charge.overtaken_by = None;
         let answer = tokio::time::timeout(scenario.bounds.known.get(), market.provider.charge(market, charge)).await;
         ensure!(matches!(answer, Ok(Ok(Outcome::Written(_)))), "a fresh payment did not succeed after the heal: {answer:?}");
     }
@@ -192,7 +195,8 @@ async fn place_in_turn(
 pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let start = Instant::now();
     let expiry = if payment_window <= WINDOW_AWAITED_MAX { payment_window + EXPIRY_SLACK } else { Duration::ZERO };
-    let (mut before, mut target) = (None, None);
+    let mut before = None;
+    let mut target = None;
     loop {
         let statuses = cluster.statuses().await;
         let positions: Vec<(u64, u64)> =

@@ -27,7 +27,8 @@ pub(super) async fn size_load(
     progress.say(&format!("measuring the cluster's capacity for {} s", limits::CAPACITY_PROBE_LENGTH.as_secs()));
     let capacity_per_s = capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms).await?;
     let sized = scenario.where_served(capacity_per_s);
-    let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
+    let orders_per_s = sized.traffic.orders.per_second();
+    let orders_per_s_max = scenario.traffic.orders.per_second();
     let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };
     progress.say(&format!("load: {sizing}"));
     facts.sizing = Some(sizing);

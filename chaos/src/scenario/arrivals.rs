@@ -57,7 +57,8 @@ impl Arrivals {
         match self {
             Self::Steady => elapsed,
             Self::Surge => {
-                let (before, during) = (elapsed.min(SURGE_RAMP_START), (elapsed - SURGE_RAMP_END).max(0.0));
+                let before = elapsed.min(SURGE_RAMP_START);
+                let during = (elapsed - SURGE_RAMP_END).max(0.0);
                 let length = SURGE_RAMP_END - SURGE_RAMP_START;
                 let climbed = (elapsed - SURGE_RAMP_START).clamp(0.0, length);
                 let climbing = climbed + (SURGE_PEAK - 1.0) * climbed * climbed / (2.0 * length);
@@ -77,7 +78,8 @@ pub fn applicants_by(hour: f64) -> f64 {
     let segment = CASN2024_TOTALS.windows(2).find(|pair| hour <= pair[1].0);
     match segment {
         Some(pair) => {
-            let ((from, from_total), (to, to_total)) = (pair[0], pair[1]);
+            let (from, from_total) = pair[0];
+            let (to, to_total) = pair[1];
             let passed = (activity_by(hour) - activity_by(from)) / (activity_by(to) - activity_by(from));
             from_total + passed * (to_total - from_total)
         }

@@ -94,8 +94,9 @@ fn limit_must_match_fault_kind() {
         let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]");
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
     };
-    let (cpu, memory, descriptors) =
-        ("limit = { cpu = \"10%\" }", "limit = { memory = \"32MiB\" }", "limit = { descriptors = 4 }");
+    let cpu = "limit = { cpu = \"10%\" }";
+    let memory = "limit = { memory = \"32MiB\" }";
+    let descriptors = "limit = { descriptors = 4 }";
     assert!(with("limit-cpu-leader", cpu).is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors()));
     assert!(with("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
     assert!(with("limit-descriptors-leader", descriptors).is_ok_and(|one| one.faults.need_descriptors()));
@@ -224,7 +225,8 @@ fn packet_faults_need_switch_and_valid_parameters() {
         let text = smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
         Scenario::parse(&text).map_err(|error| format!("{error:#}"))
     };
-    let (lossy, corrupt) = ("packets = { loss = \"20%\" }", "packets = { corrupt = \"1%\", bytes_per_s = \"64KiB\" }");
+    let lossy = "packets = { loss = \"20%\" }";
+    let corrupt = "packets = { corrupt = \"1%\", bytes_per_s = \"64KiB\" }";
     assert!(with("switch", "lossy-links", &format!("{lossy}\ndelay = \"5ms\"")).is_ok_and(|one| one.needs_network()));
     assert!(with("switch", "corrupt-links", corrupt).is_ok());
     assert!(with("nftables", "mute-leader", "").is_ok());
@@ -398,7 +400,8 @@ fn invalid_refunds_are_rejected() {
 #[test]
 fn refund_scenarios_require_what_they_ask_for() {
     let required = |name| Scenario::load(name).unwrap().0.required_refunds();
-    let (rush, restore) = (required("refund-rush"), required("refund-restore"));
+    let rush = required("refund-rush");
+    let restore = required("refund-restore");
     assert_eq!((rush["due"], rush["lost_response"], rush["bounce"], rush["daily_cap"], rush.len()), (10_000, 1, 1, 1, 17));
     assert!(restore.contains_key("lost_and_looked_up") && !restore.contains_key("bounce"), "{restore:?}");
     assert!(required("smoke").is_empty());

@@ -35,7 +35,8 @@ impl Auditor {
     pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
-        let (accounts, account_prefix) = (scenario.traffic.accounts, scenario.cluster.account_prefix());
+        let accounts = scenario.traffic.accounts;
+        let account_prefix = scenario.cluster.account_prefix();
         let mut returned = vec![PaymentState::RefundDue, PaymentState::Refunded];
         returned.extend((scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed));
         Some(Self { market: Arc::clone(market), random, interval, accounts, account_prefix, returned, epoch_ms })
@@ -51,7 +52,8 @@ impl Auditor {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         while !*stop.borrow() {
             ticks.tick().await;
-            let (list, node) = (self.draw(), nodes[self.random.random_range(0..nodes.len())]);
+            let list = self.draw();
+            let node = nodes[self.random.random_range(0..nodes.len())];
             self.read_pages(list, node, &stop).await?;
         }
         Ok(())
@@ -131,12 +133,14 @@ fn advance_page(list: &mut Request, page: Read) -> bool {
     match (list, page.answer) {
         (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => {
             list.after = orders.last().map(|order| order.order).or(list.after);
-            (list.page_token, list.as_of) = (next_page_token, page.read_index);
+            list.page_token = next_page_token;
+            list.as_of = page.read_index;
             !list.page_token.is_empty()
         }
         (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => {
             list.after = payments.into_iter().next_back().map(|payment| payment.payment).or(list.after.take());
-            (list.page_token, list.as_of) = (next_page_token, page.read_index);
+            list.page_token = next_page_token;
+            list.as_of = page.read_index;
             !list.page_token.is_empty()
         }
         _ => false,

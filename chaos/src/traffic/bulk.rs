@@ -39,7 +39,8 @@ pub(crate) struct BulkLoad {
 impl BulkLoad {
     /// Returns `None` if the scenario has no bulk load.
     pub(crate) fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
-        let (bulk, market) = (scenario.traffic.bulk.clone()?, Arc::clone(market));
+        let bulk = scenario.traffic.bulk.clone()?;
+        let market = Arc::clone(market);
         Some(Self { market, scenario: scenario.clone(), bulk, seed, epoch_ms, next: 0.into(), first_node: 0.into() })
     }
 
@@ -74,7 +75,8 @@ impl BulkLoad {
 
     /// The ids are UUIDs of version 7, with the order's number as their counter.
     fn orders(&self, numbers: Range<u32>) -> Vec<Request> {
-        let (traffic, prefix) = (&self.scenario.traffic, self.scenario.cluster.account_prefix());
+        let traffic = &self.scenario.traffic;
+        let prefix = self.scenario.cluster.account_prefix();
         let series = self.bulk.series.as_bytes().try_into().expect("checked: three characters");
         let now_ms = self.epoch_ms + self.market.client.recorder().now_ns() / 1_000_000;
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
@@ -95,13 +97,14 @@ impl BulkLoad {
     }
 
     async fn buy(&self, session: u32, numbers: Range<u32>) -> Result<(), HistoryClosed> {
-        let (recorder, gauges) = (self.market.client.recorder(), &self.market.gauges);
+        let recorder = self.market.client.recorder();
+        let gauges = &self.market.gauges;
         let face_value_idr = i64::from(self.scenario.traffic.series[0].face_value_idr);
         let mut payments = Vec::with_capacity(numbers.len());
         self.until_known(session, self.orders(numbers), |request, outcome| {
             if let (&Request::PlaceOrder { order, quantity, .. }, Outcome::Written(_)) = (request, outcome) {
-                let (payment, amount_idr) =
-                    (payment_name(Gateway::Midtrans, session, 1, order), i64::from(quantity) * face_value_idr);
+                let payment = payment_name(Gateway::Midtrans, session, 1, order);
+                let amount_idr = i64::from(quantity) * face_value_idr;
                 payments.push(Request::RecordPayment { payment, order, amount_idr, details: None });
             }
         })
@@ -148,8 +151,10 @@ impl BulkLoad {
         requests: Vec<Request>,
         mut on_known: impl FnMut(&Request, &Outcome),
     ) -> Result<(), HistoryClosed> {
-        let (market, recorder) = (&*self.market, self.market.client.recorder());
-        let (nodes, intended_ns): (Vec<u16>, _) = (market.client.node_ids().collect(), recorder.now_ns());
+        let market = &*self.market;
+        let recorder = self.market.client.recorder();
+        let nodes: Vec<u16> = market.client.node_ids().collect();
+        let intended_ns = recorder.now_ns();
         let mut backoff = Backoff::new(&market.clients, nodes.len(), session);
         let mut pending = PendingBatch { market, requests };
         for (nth, &node) in (1..).zip(nodes.iter().cycle().skip(self.first_node.load(Ordering::Relaxed))) {
@@ -157,7 +162,8 @@ impl BulkLoad {
             let call = BatchCall { session, intended_ns, node, purpose, requests: &pending.requests };
             let sent = |request: &Request, op, at_ns| booking(request, at_ns, ProviderStep::NoticeSent { nth, op });
             let results = market.client.send_batch(call, sent).await?;
-            let (at_ns, mut failure) = (recorder.now_ns(), None);
+            let at_ns = recorder.now_ns();
+            let mut failure = None;
             for (request, (op, outcome)) in std::mem::take(&mut pending.requests).into_iter().zip(results) {
                 let answered = ProviderStep::NoticeAnswered { nth, op, accepted: matches!(outcome, Outcome::Written(_)) };
                 booking(&request, at_ns, answered).map_or(Ok(()), |record| recorder.record(record))?;

@@ -30,7 +30,9 @@ pub async fn measure_capacity(market: &Arc<Workload>, scenario: &Scenario, seed:
     let end = Instant::now() + limits::CAPACITY_PROBE_LENGTH;
     let mut buyers = JoinSet::new();
     for _ in 0..concurrency {
-        let (market, scenario, next) = (Arc::clone(market), Arc::clone(&scenario), Arc::clone(&next));
+        let market = Arc::clone(market);
+        let scenario = Arc::clone(&scenario);
+        let next = Arc::clone(&next);
         buyers.spawn(async move {
             while Instant::now() < end {
                 let now_ns = market.client.recorder().now_ns();
@@ -42,7 +44,8 @@ pub async fn measure_capacity(market: &Arc<Workload>, scenario: &Scenario, seed:
         });
     }
     sleep(limits::CAPACITY_PROBE_WARM_UP).await;
-    let (from, before) = (Instant::now(), market.gauges.issued.load(Ordering::Relaxed));
+    let from = Instant::now();
+    let before = market.gauges.issued.load(Ordering::Relaxed);
     sleep_until(end).await;
     let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
     let took_ms = u64::try_from(from.elapsed().as_millis()).context("the probe's duration is out of range")?;

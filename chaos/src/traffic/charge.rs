@@ -66,7 +66,8 @@ pub(super) struct ChargeDetails {
 
 impl Charge {
     pub(super) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeDetails) -> Self {
-        let (traffic, shares) = (&scenario.traffic, &scenario.traffic.shares);
+        let traffic = &scenario.traffic;
+        let shares = &scenario.traffic.shares;
         let ChargeDetails { buyer, nth, order, amount_idr } = of;
         let gateway = GATEWAYS[rng.random_range(0..GATEWAYS.len())];
         let notice_delay_ms = rng.random_range(0..=traffic.notice_delay_max.ms());

@@ -93,7 +93,8 @@ impl Clerk {
         let claims = self.market.records.is_none() && self.market.client.finds_refund_service().await;
         let unfinished = std::mem::take(&mut *self.unfinished.lock());
         self.settle_each(unfinished.into_values().collect(), claims).await?;
-        let (mut page_token, mut after): (Text, Option<Place>) = ("".into(), None);
+        let mut page_token: Text = "".into();
+        let mut after: Option<Place> = None;
         while !*stop.borrow() {
             let list = Request::ListRefundsDue { page_size: limits::REFUND_PAGE, page_token, after };
             let Some(Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, next_page_token }, .. })) =
@@ -127,14 +128,16 @@ impl Clerk {
     }
 
     async fn settle_refund(&self, refund: RefundSeen, claims: bool) -> Result<(), HistoryClosed> {
-        let (payment, amount_idr) = (&refund.payment, refund.amount_idr);
+        let payment = &refund.payment;
+        let amount_idr = refund.amount_idr;
         let [drawn, drawn_again] = draw(self.seed, payment);
         if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(payment) {
             return Ok(());
         }
         self.unfinished.lock().remove(payment);
         let stage = self.books.lock().get(payment).cloned();
-        let (is_new, mut reference) = (stage.is_none(), reference_of(&refund));
+        let is_new = stage.is_none();
+        let mut reference = reference_of(&refund);
         match stage {
             Some(Stage::Paid(amount_idr, reference)) => {
                 return self
@@ -258,7 +261,9 @@ pub(super) fn pay_out(market: &Workload, refund: &RefundSeen, reference: &Text) 
 }
 
 fn book(market: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<(), HistoryClosed> {
-    let (recorder, payment, order, amount_idr) =
-        (market.client.recorder(), refund.payment.clone(), refund.order, refund.amount_idr);
+    let recorder = market.client.recorder();
+    let payment = refund.payment.clone();
+    let order = refund.order;
+    let amount_idr = refund.amount_idr;
     recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
 }

@@ -121,12 +121,14 @@ impl Workload {
 
 /// Starts the scenario's buyers on schedule, from now. `epoch_ms` is the Unix time of the start.
 pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
-    let (buyers, length) = (scenario.buyers(), scenario.traffic_length());
+    let buyers = scenario.buyers();
+    let length = scenario.traffic_length();
     let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
     let start = Instant::now();
     let scenario = Arc::new(scenario.clone());
     let mut ticks = tokio::time::interval(limits::ARRIVAL_TICK);
-    let (mut arrived, mut looked) = (0, Duration::ZERO);
+    let mut arrived = 0;
+    let mut looked = Duration::ZERO;
     while arrived < buyers && !market.history_is_closed() {
         ticks.tick().await;
         let now = start.elapsed();
@@ -139,13 +141,15 @@ pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64
             spawn_buyer(market, &scenario, seed, arrived + nth, intended, intended_ms);
         }
         if count > 0 {
-            (arrived, looked) = (due, now);
+            arrived = due;
+            looked = now;
         }
     }
 }
 
 fn spawn_buyer(market: &Arc<Workload>, scenario: &Arc<Scenario>, seed: u64, number: u32, intended: Instant, intended_ms: u64) {
-    let (its_market, scenario) = (Arc::clone(market), Arc::clone(scenario));
+    let its_market = Arc::clone(market);
+    let scenario = Arc::clone(scenario);
     let is_admitted = market.buyers.admit(async move {
         let plan = its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
         let intended_ns = its_market.client.recorder().clock().ns_of(intended);

@@ -90,8 +90,8 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     let quantity = rng.random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max);
     let amount_idr = i64::from(quantity) * i64::from(series.face_value_idr);
     let account = format!("{}{}", scenario.account_prefix_of(number), rng.random_range(0..traffic.accounts)).into();
-    let (first_node, through_stream) =
-        (rng.random_range(0..usize::from(scenario.cluster.nodes)), draw(&mut rng, shares.through_stream));
+    let first_node = rng.random_range(0..usize::from(scenario.cluster.nodes));
+    let through_stream = draw(&mut rng, shares.through_stream);
     let ending = ending(scenario, &mut rng);
 
     let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
@@ -197,7 +197,8 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
     let pays_all_the_same = draw(rng, shares.pay_after_cancel);
     let late_by_ms_max = u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
     let after_ms = scenario.traffic.payment_window.ms() + rng.random_range(0..=late_by_ms_max);
-    let (cancel, leave) = (shares.cancel.ppm(), shares.cancel.ppm() + shares.never_pay.ppm());
+    let cancel = shares.cancel.ppm();
+    let leave = shares.cancel.ppm() + shares.never_pay.ppm();
     if drawn < cancel {
         Ending::Cancels { pays_all_the_same }
     } else if drawn < leave {

@@ -148,13 +148,17 @@ impl Provider {
 impl Workload {
     /// Enters an amount that belongs to a charge in the provider's books.
     pub(super) fn book(&self, charge: &Charge, amount_idr: i64, step: ProviderStep) -> Result<(), HistoryClosed> {
-        let (recorder, payment, order) = (self.client.recorder(), charge.payment.clone(), charge.order);
+        let recorder = self.client.recorder();
+        let payment = charge.payment.clone();
+        let order = charge.order;
         recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
     }
 }
 
 fn event(at_ns: u64, charge: &Charge, step: ProviderStep) -> Record {
-    let (payment, order, amount_idr) = (charge.payment.clone(), charge.order, charge.amount_idr);
+    let payment = charge.payment.clone();
+    let order = charge.order;
+    let amount_idr = charge.amount_idr;
     Record::Provider(ProviderEvent { at_ns, payment, order, amount_idr, step })
 }
 
@@ -226,7 +230,8 @@ impl Delivery {
         let mut pause = Backoff::new(&self.market.clients, nodes.len(), session);
         let mut open = PendingRequest::new(&self.market, notice.clone());
         let mut purpose = purpose;
-        let (is_ours, started) = (purpose != Purpose::Forged, Instant::now());
+        let is_ours = purpose != Purpose::Forged;
+        let started = Instant::now();
         for attempt in self.charge.first_node + repetition.. {
             match self.charge.loss.filter(|_| is_ours) {
                 Some(Loss::NeverSent) => break,
@@ -294,7 +299,8 @@ mod tests {
     async fn notification_is_withheld_for_delay_or_until_fault_ends() {
         let provider = Provider::default();
         assert!(!provider.wait_while_withheld().await);
-        let (down, mut notice) = (provider.trouble(Duration::MAX), Box::pin(provider.wait_while_withheld()));
+        let down = provider.trouble(Duration::MAX);
+        let mut notice = Box::pin(provider.wait_while_withheld());
         assert!(!down.keeps_one_back());
         assert!(futures_util::FutureExt::now_or_never(&mut notice).is_none() && down.keeps_one_back());
         drop(down);

@@ -68,7 +68,8 @@ impl Workload {
     /// # Errors
     /// The history can no longer be written.
     pub(super) async fn until_final(&self, wish: RetryableCall) -> Result<Outcome, HistoryClosed> {
-        let (is_mistake, was_unknown) = (wish.purpose == Purpose::Mistake, AtomicBool::new(false));
+        let is_mistake = wish.purpose == Purpose::Mistake;
+        let was_unknown = AtomicBool::new(false);
         let is_last = |outcome: &Outcome| {
             was_unknown.fetch_or(matches!(outcome, Outcome::Unknown { .. }), Ordering::Relaxed);
             is_known(outcome)
@@ -170,7 +171,8 @@ impl<'a> PendingRequest<'a> {
     /// Sends one attempt, through REST if the seed says so, and records whether its outcome is unknown.
     pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
         let _permit = if self.unknowns > 0 { self.market.retry_budget.of(&call.request).acquire().await.ok() } else { None };
-        let (purpose, way) = (call.purpose, call.way);
+        let purpose = call.purpose;
+        let way = call.way;
         let call = Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
         self.attempts += 1;
         self.in_flight = true;
@@ -234,7 +236,8 @@ impl Backoff {
     pub(crate) fn new(clients: &Clients, nodes: usize, session: u32) -> Self {
         // Fibonacci hashing spreads neighbouring sessions over 75 to 125 percent.
         let jitter = 75 + session.wrapping_mul(2_654_435_769) % 51;
-        let (next, max) = (clients.retry_pause.get(), clients.retry_pause_max.get());
+        let next = clients.retry_pause.get();
+        let max = clients.retry_pause_max.get();
         Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, skipped: 0 }
     }
 
@@ -261,7 +264,8 @@ mod tests {
 
     /// Backoffs in milliseconds, for a session with a jitter of 75 percent.
     fn pauses(nodes: usize, answer: &CallResult) -> [u128; 8] {
-        let (retry_pause, retry_pause_max) = (Span::from_millis(200), Span::from_millis(2_000));
+        let retry_pause = Span::from_millis(200);
+        let retry_pause_max = Span::from_millis(2_000);
         let mut pause = Backoff::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
         std::array::from_fn(|_| pause.after(answer).as_millis())
     }

@@ -52,7 +52,8 @@ impl From<Share> for String {
 
 impl fmt::Display for Share {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, fraction) = (self.0 / 10_000, self.0 % 10_000);
+        let whole = self.0 / 10_000;
+        let fraction = self.0 % 10_000;
         match format!("{fraction:04}").trim_end_matches('0') {
             "" => write!(f, "{whole}%"),
             digits => write!(f, "{whole}.{digits}%"),

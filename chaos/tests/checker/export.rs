@@ -79,7 +79,8 @@ fn paid() -> Outcome {
 }
 
 fn invoke(op: u64, request: Request) -> Record {
-    let (op, purpose) = (OpId(op), Purpose::Traffic);
+    let op = OpId(op);
+    let purpose = Purpose::Traffic;
     Record::Invoke(Invoke {
         op,
         at_ns: 1_000,
@@ -150,7 +151,8 @@ fn digests_lists_and_protocol_messages_are_readable() {
         Request::Refund { payment: payment(), step: Box::new(approval) },
         Request::Refund { payment: payment(), step: Box::new(refund_command::Command::Claim("b-1".into())) },
     ];
-    let (order, stamp) = (Some(PresentOrder { state: 2, unused: 1 }), Some(PresentStamp { status: 99, seals: 0 }));
+    let order = Some(PresentOrder { state: 2, unused: 1 });
+    let stamp = Some(PresentStamp { status: 99, seals: 0 });
     let present =
         Record::Present { at_ns: 1, first: Place::default(), state: PresentState { order, stamp, ..Default::default() } };
     let calls = (1..).zip(requests).flat_map(|(op, request)| [invoke(op, request), answer(op, paid())]);
@@ -198,9 +200,12 @@ fn every_record_is_exported_under_a_documented_type() {
 /// An independent checker, which knows only the exported lines. It returns the broken rules.
 fn violations(export: &Export) -> BTreeSet<&'static str> {
     let number = |value: &Value| value.as_u64().unwrap();
-    let (mut found, mut owners, mut placed_ns) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+    let mut found = BTreeSet::new();
+    let mut owners = BTreeMap::new();
+    let mut placed_ns = BTreeMap::new();
     for call in export.all("call").filter(|call| call["outcome"] == "ok") {
-        let (order, answer) = (call["request"]["order"].as_str(), &call["response"]["answer"]);
+        let order = call["request"]["order"].as_str();
+        let answer = &call["response"]["answer"];
         let is_after_placing = placed_ns.get(&order).is_some_and(|end_ns| *end_ns < number(&call["start_ns"]));
         match answer["type"].as_str().unwrap() {
             "placed" => drop(placed_ns.entry(order).or_insert(number(&call["end_ns"]))),
@@ -208,7 +213,8 @@ fn violations(export: &Export) -> BTreeSet<&'static str> {
                 found.insert("an acknowledged order was not found");
             }
             "recorded" if !answer["serials"].is_null() => {
-                let (series, first) = (answer["serials"]["series"].as_str(), number(&answer["serials"]["first_number"]));
+                let series = answer["serials"]["series"].as_str();
+                let first = number(&answer["serials"]["first_number"]);
                 for serial in first..first + number(&answer["serials"]["quantity"]) {
                     if *owners.entry((series, serial)).or_insert(order) != order {
                         found.insert("a serial was issued twice");

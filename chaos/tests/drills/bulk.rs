@@ -15,8 +15,12 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
     let (mut scenario, _) = Scenario::load("casn2024-full").unwrap();
     let bulk = scenario.traffic.bulk.as_mut().unwrap();
     // Small batches make the load outlast the warm-up. No machine meets this objective.
-    (bulk.orders, bulk.batch, bulk.senders, bulk.within) = (orders, 4, 2, Span::from_millis(1));
-    (scenario.phases.warm_up, scenario.phases.settle) = (Span::from_millis(1_000), Span::from_millis(1_000));
+    bulk.orders = orders;
+    bulk.batch = 4;
+    bulk.senders = 2;
+    bulk.within = Span::from_millis(1);
+    scenario.phases.warm_up = Span::from_millis(1_000);
+    scenario.phases.settle = Span::from_millis(1_000);
     // With the default timeouts, unoptimised nodes hold one election after another.
     scenario.cluster.config = "raft = { election_timeout_min = '400ms', election_timeout_max = '800ms' }".parse().unwrap();
     scenario.required.faults.retain(|kind, _| kind.role() == "leader");
@@ -34,7 +38,8 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
 #[test]
 fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
     let (verdict, printed) = drill(2_003, "[calls]\nstamp_bulk = true", |scenario| {
-        (scenario.traffic.stamps_per_order_min, scenario.traffic.stamps_per_order_max) = (2, 2);
+        scenario.traffic.stamps_per_order_min = 2;
+        scenario.traffic.stamps_per_order_max = 2;
     });
     assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{printed}");
     assert!(verdict.narrowed.is_empty() && verdict.leader_kills > 0, "{printed}");

@@ -45,7 +45,8 @@ async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
     let run = folder.path().join("run");
     let _healed = HealedAtTheEnd(run.clone());
     let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let (dead, full) = (cluster.node(1), cluster.node(2));
+    let dead = cluster.node(1);
+    let full = cluster.node(2);
     dead.start().await.unwrap();
     disk(dead).cut_power().unwrap();
     fs::write(disk(full).at().join("filler"), "half of it").unwrap();
@@ -86,8 +87,10 @@ async fn foreign_mount_namespace_blocks_revival_only_if_it_uses_the_disk() {
     let run = folder.path().join("run");
     let _healed = HealedAtTheEnd(run.clone());
     let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let (copied, used) = (disk(cluster.node(1)), disk(cluster.node(2)));
-    let (_bystander, mut user) = (container(Path::new("/")).await, container(used.at()).await);
+    let copied = disk(cluster.node(1));
+    let used = disk(cluster.node(2));
+    let _bystander = container(Path::new("/")).await;
+    let mut user = container(used.at()).await;
     copied.cut_power().unwrap();
     copied.revive().unwrap();
     assert!(can_write(copied));
@@ -132,7 +135,8 @@ async fn synced_records_survive_a_disk_failure() {
     let (cluster, _writer) = cluster_with_disks(folder.path()).await;
     let disk = disk(cluster.node(1));
     for round in 0..40 {
-        let (path, durable) = (disk.at().join("log"), AtomicU64::new(0));
+        let path = disk.at().join("log");
+        let durable = AtomicU64::new(0);
         std::thread::scope(|scope| {
             let _fails = scope.spawn(|| append_until_it_fails(&path, &durable));
             while durable.load(Ordering::SeqCst) < 5 + round {

@@ -42,8 +42,11 @@ fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
 /// Runs the tool in a terminal, types `key` once `shown` appears, and waits for the tool to exit.
 fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str, &[u8])) -> Seen {
     let mut script = terminal(folder, program, flags);
-    let (mut keys, mut screen) = (script.stdin.take().unwrap(), script.stdout.take().unwrap());
-    let (mut seen, mut chunk, mut is_pressed) = (Vec::new(), [0; 4_096], false);
+    let mut keys = script.stdin.take().unwrap();
+    let mut screen = script.stdout.take().unwrap();
+    let mut seen = Vec::new();
+    let mut chunk = [0; 4_096];
+    let mut is_pressed = false;
     loop {
         let length = screen.read(&mut chunk).unwrap();
         if length == 0 {
@@ -89,7 +92,8 @@ fn closed_terminal_interrupts_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let mut script = terminal(folder.path(), SILENT, "");
-    let (mut screen, mut seen) = (script.stdout.take().unwrap(), Vec::new());
+    let mut screen = script.stdout.take().unwrap();
+    let mut seen = Vec::new();
     while !String::from_utf8_lossy(&seen).contains("ends the run") {
         let mut chunk = [0; 4_096];
         let length = screen.read(&mut chunk).unwrap();

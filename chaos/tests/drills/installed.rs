@@ -40,7 +40,8 @@ fn programs(scratch: &Path) -> PathBuf {
 /// Packs the programs, then verifies and unpacks the archive as docs/operate/install.md says.
 /// Returns the prefix.
 fn install(scratch: &Path) -> PathBuf {
-    let (dist, prefix) = (scratch.join("dist"), scratch.join("a prefix"));
+    let dist = scratch.join("dist");
+    let prefix = scratch.join("a prefix");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci/dist");
     // `make docs` builds and checks the real manual, with tools that this test does not need.
     let manual = scratch.join("book");
@@ -83,7 +84,8 @@ fn free_port_base() -> u16 {
 }
 
 fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
-    let (base, printed) = (free_port_base(), scratch.join("demo.txt"));
+    let base = free_port_base();
+    let printed = scratch.join("demo.txt");
     let mut demo = command("stampede");
     demo.args(["demo", "--port-base", &base.to_string()]).stdout(fs::File::create(&printed).unwrap()).stdin(Stdio::null());
     let mut demo = Killed::spawn(&mut demo);
@@ -93,7 +95,8 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
     });
     for (port, path) in [(base + 3, "/console/"), (base, "/verify/"), (base, "/v1/openapi.json")] {
         assert!(fs::read_to_string(&printed).unwrap().contains(&format!("http://127.0.0.1:{port}{path}")), "{path}");
-        let (mut stream, mut response) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        let mut response = String::new();
         write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
         stream.read_to_string(&mut response).unwrap();
         assert!(response.starts_with("HTTP/1.1 200"), "{path}: {response}");
@@ -125,7 +128,8 @@ fn smoke(scratch: &Path) -> PathBuf {
 #[test]
 fn archive_is_complete_and_runs_demo_and_drill() {
     let _machine = exclusive();
-    let (scratch, empty) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let scratch = tempfile::tempdir().unwrap();
+    let empty = tempfile::tempdir().unwrap();
     let prefix = install(scratch.path());
     assert_complete(&prefix);
     // Nothing of cargo's environment: it puts the build's libraries on the loader's path.

@@ -78,8 +78,10 @@ async fn tcp(network: &Network) -> (TcpStream, TcpStream) {
 
 fn impaired(loss: &str, corrupt: &str) -> LinkState {
     let share = |text: &str| Share::try_from(text.to_owned()).unwrap();
-    let (some, delay) = (share("10%"), Duration::from_millis(1));
-    let (loss, corrupt) = (share(loss), share(corrupt));
+    let some = share("10%");
+    let delay = Duration::from_millis(1);
+    let loss = share(loss);
+    let corrupt = share(corrupt);
     LinkState::Impaired(Impairment { delay, loss, corrupt, reorder: some, duplicate: some, ..Default::default() })
 }
 
@@ -93,7 +95,8 @@ async fn send_over_bad_links(link_state: LinkState, hit: LinkEffect) {
     let (mut dialled, mut accepted) = tcp(&network).await;
     network.set([(1, 2), (2, 1)], link_state).unwrap();
     let sent = text(256 << 10);
-    let (to_send, mut arrived) = (sent.clone(), vec![0; sent.len()]);
+    let to_send = sent.clone();
+    let mut arrived = vec![0; sent.len()];
     let sending = async move {
         dialled.write_all(&to_send).await.unwrap();
         dialled
@@ -114,7 +117,8 @@ async fn send_over_bad_links(link_state: LinkState, hit: LinkEffect) {
 fn bad_checksums() -> u64 {
     let table = std::fs::read_to_string("/proc/thread-self/net/snmp").unwrap();
     let mut lines = table.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
-    let (names, mut numbers) = (lines.next().unwrap(), lines.next().unwrap());
+    let names = lines.next().unwrap();
+    let mut numbers = lines.next().unwrap();
     numbers.nth(names.clone().position(|name| name == "InCsumErrors").unwrap()).unwrap().parse().unwrap()
 }
 
@@ -135,7 +139,8 @@ fn one_way_cut_drops_only_that_direction() {
     let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
         let (_run, network) = make(back_end);
-        let (one, two) = (udp(&network, 1), udp(&network, 2));
+        let one = udp(&network, 1);
+        let two = udp(&network, 2);
         one.send_to(b"before", at(2)).await.unwrap();
         assert_receives(&two, b"before").await;
         network.set([(1, 2)], LinkState::Cut).unwrap();
@@ -160,9 +165,12 @@ fn one_way_cut_drops_only_that_direction() {
 fn concurrent_drills_have_separate_networks() {
     let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
-        let ((_run, network), (_other_run, other)) = (make(back_end), make(back_end));
-        let (from, to) = (udp(&network, 1), udp(&network, 2));
-        let (other_from, other_to) = (udp(&other, 1), udp(&other, 2));
+        let (_run, network) = make(back_end);
+        let (_other_run, other) = make(back_end);
+        let from = udp(&network, 1);
+        let to = udp(&network, 2);
+        let other_from = udp(&other, 1);
+        let other_to = udp(&other, 2);
         other_from.send_to(b"theirs", at(2)).await.unwrap();
         from.send_to(b"ours", at(2)).await.unwrap();
         assert_receives(&to, b"ours").await;

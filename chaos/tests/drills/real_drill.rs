@@ -71,7 +71,8 @@ impl Drill {
     fn start_with(scenario: &ScenarioBuilder, arguments: &[&str]) -> Self {
         node_program();
         let folder = tempfile::tempdir().unwrap();
-        let (file, run) = (folder.path().join("short.toml"), folder.path().join("run"));
+        let file = folder.path().join("short.toml");
+        let run = folder.path().join("run");
         std::fs::write(&file, scenario.to_string()).unwrap();
         let mut command = Command::new(TOOL);
         command
@@ -87,7 +88,8 @@ impl Drill {
 
     /// Waits for the drill to end, asserts that safety held, and returns its standard output.
     fn has_held(&mut self) -> String {
-        let (mut said, mut printed) = (String::new(), String::new());
+        let mut said = String::new();
+        let mut printed = String::new();
         self.stderr.read_to_string(&mut said).unwrap();
         self.tool.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
         self.tool.wait().unwrap();
@@ -148,7 +150,8 @@ fn short_drill_holds_and_recheck_agrees() {
     let _machine = shared();
     let mut drill = Drill::start(&short());
     let printed = drill.has_held();
-    let (verdict, run) = (drill.verdict(), &drill.run);
+    let verdict = drill.verdict();
+    let run = &drill.run;
     assert_eq!((&verdict["schema"], &verdict["scenario"], &verdict["seed"]), (&1.into(), &"short".into(), &1.into()));
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(verdict["orders_per_s"].as_f64().unwrap() > 0.0);

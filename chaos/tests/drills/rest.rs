@@ -34,8 +34,10 @@ fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
     let scenario = base().with(REST_SHARES).with("clients.deadline_on_wire = '50%'").phases("2s", "5s", "2s");
     let (_evidence, run) = run_scenario(&scenario.required_fault("kill-leader", "500ms", "2s"));
 
-    let (mut rest_calls, mut last_of_session) = (HashMap::new(), HashMap::<u32, Invoke>::new());
-    let (mut answered, mut retries) = (BTreeSet::new(), BTreeSet::new());
+    let mut rest_calls = HashMap::new();
+    let mut last_of_session = HashMap::<u32, Invoke>::new();
+    let mut answered = BTreeSet::new();
+    let mut retries = BTreeSet::new();
     for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
         match record.unwrap() {
             Record::Invoke(call) => {

@@ -85,7 +85,8 @@ fn shrink_requires_a_violated_run() {
 fn unsupported_fault_is_rejected_before_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let (file, out) = (folder.path().join("cluster.toml"), folder.path().join("run"));
+    let file = folder.path().join("cluster.toml");
+    let out = folder.path().join("run");
     let example = &include_str!("../../clusters/ssh.toml").replace("tls_dir =", "# tls_dir =");
     let run = |text: &str, scenario: &str| {
         std::fs::write(&file, text).unwrap();

@@ -113,7 +113,9 @@ fn every_kind_of_old_request_is_repeated() {
     let faults =
         "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
     let (_evidence, run) = run_scenario(&with_calls_of("old-data").with(faults).phases("1s", "1s", "2s"));
-    let (mut old, mut repeated, mut is_prefill) = (BTreeSet::new(), BTreeSet::new(), true);
+    let mut old = BTreeSet::new();
+    let mut repeated = BTreeSet::new();
+    let mut is_prefill = true;
     for record in history(&run) {
         let Record::Invoke(Invoke { request, .. }) = &record else {
             is_prefill &= !matches!(record, Record::Phase { .. });
@@ -134,7 +136,9 @@ fn every_kind_of_old_request_is_repeated() {
 }
 
 fn assert_old_settlements_are_repeated(run: &Path) {
-    let (mut records, mut sent, mut settled) = (history(run), BTreeMap::new(), Vec::new());
+    let mut records = history(run);
+    let mut sent = BTreeMap::new();
+    let mut settled = Vec::new();
     for record in records.by_ref().take_while(|record| !matches!(record, Record::Phase { .. })) {
         match record {
             Record::Invoke(Invoke { op, request: request @ Request::SettleRefund { .. }, purpose, .. })
@@ -344,7 +348,8 @@ fn leader_was_replaced(kind: &str, history: impl Iterator<Item = Record>) -> boo
 
 #[test]
 fn replacement_needs_another_leader_in_a_later_term() {
-    let (kind, role) = ("deafen-leader", NodeRole::Leader);
+    let kind = "deafen-leader";
+    let role = NodeRole::Leader;
     let cut = |stage| Record::Fault(FaultEvent { at_ns: 0, fault: 1, stage, kind: kind.into(), node: 1, role, term: 2 });
     let leads = |node, term| Record::Status(Box::new(StatusSample { node, role, term, ..StatusSample::default() }));
     assert!(leader_was_replaced(kind, [cut(FaultStage::Injected), leads(2, 3)].into_iter()));

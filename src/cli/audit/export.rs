@@ -52,7 +52,8 @@ impl Source {
         mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let Self::Stopped(node) = self else { return stream_records(global, first, take).await };
-        let (mut next, end) = (first, node.committed.position().index + 1);
+        let mut next = first;
+        let end = node.committed.position().index + 1;
         if first > end {
             let message = format!("the node's history ends at log index {}, before {first}", end - 1);
             return Err(Failure::new(Code::NotFound, message, "use the directory of a node that knows more, or a new file"));

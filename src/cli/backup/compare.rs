@@ -51,7 +51,8 @@ pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failur
     print(format, &comparison).await?;
     output::check_written()?;
     if let Some((dir, fork)) = comparison.directories.recorded_fork().filter(|_| comparison.relation != Relation::Fork) {
-        let (dir, nodes) = (dir.display(), format!("nodes {} and {}", fork.node_id, fork.other_node_id));
+        let dir = dir.display();
+        let nodes = format!("nodes {} and {}", fork.node_id, fork.other_node_id);
         note!(
             "warning: {dir} records a fork between {nodes}, which these directories do not show; add those of all other nodes"
         );
@@ -138,7 +139,8 @@ fn open_document(format: Format, summary: Value) -> String {
 }
 
 async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Failure> {
-    let (mut events, mut unreadable) = (comparison.events().peekable(), None);
+    let mut events = comparison.events().peekable();
+    let mut unreadable = None;
     let page = async |_token| {
         let records = events.by_ref().take(PAGE_SIZE_MAX as usize).map(|listed| listed.map(describe_event));
         let records = records.collect::<Result<_, _>>().inspect_err(|failure| unreadable = Some(failure.clone()))?;

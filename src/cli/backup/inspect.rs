@@ -78,7 +78,8 @@ pub(super) fn describe(backup: &Backup) -> Record {
 pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failure> {
     let target = Target::open(&args.target)?.with_timeout(global.timeout);
     let entries = catalog::entries(&target, &catalog::owner(&target).await?).await?;
-    let (stored, segments) = (StoredFiles::list(&target).await?, archive::segments(&target).await?);
+    let stored = StoredFiles::list(&target).await?;
+    let segments = archive::segments(&target).await?;
     let verified = verified::ids(&target).await?;
     let end = segments.iter().map(|segment| segment.last_index).max().unwrap_or(0);
     let gaps_after = |backup: &Backup| archive::gaps(&segments, backup.manifest.state.log_index, end);
@@ -119,7 +120,8 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     check_cluster(&backup, args.cluster_id.as_deref())?;
     check_keys(&args.key_file, &backup, backup.manifest.key_checks())?;
-    let (steps, work_dir) = (Steps::default(), args.work.path());
+    let steps = Steps::default();
+    let work_dir = args.work.path();
     let copy = Fetched::new(&target, &backup, &work_dir, &steps).await?;
     if !args.no_archive {
         let known = Known::read(&target, &backup.manifest.cluster_id).await?;

@@ -67,7 +67,8 @@ impl EvidenceArgs {
                 return Err(Failure::new(Code::Usage, message, "give one --floor for each series"));
             }
         }
-        let (unused_restores, identities) = (self.unused_restores.clone(), self.identity.read()?);
+        let unused_restores = self.unused_restores.clone();
+        let identities = self.identity.read()?;
         Ok(Options { floors, unused_restores, identities, ..Options::default() })
     }
 }
@@ -85,7 +86,8 @@ impl StartArgs {
 
 /// Prints `record` with the loss added, and explains the loss on standard error.
 pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
-    let (kept, time) = (loss.kept.position().index, loss.kept.totals.ledger_time.0);
+    let kept = loss.kept.position().index;
+    let time = loss.kept.totals.ledger_time.0;
     let at_least = |count: u64| match format {
         Format::Table => json!(format!("{count} known, and an unknown number that left no record")),
         _ => json!(count),
@@ -186,7 +188,8 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
 
 /// Under `sudo` the new files belong to root. The serial key or a folder shows the node's user.
 fn warn_of_owner(config: &Config) {
-    let (dir, owner) = (&config.node.data_dir, |path: &Path| Some(path.metadata().ok()?.uid()));
+    let dir = &config.node.data_dir;
+    let owner = |path: &Path| Some(path.metadata().ok()?.uid());
     let around = [Some(config.serials.key_file.as_path()), Some(dir), dir.parent()];
     let user = around.into_iter().flatten().filter_map(owner).find(|user| *user != 0);
     if let Some(user) = user.filter(|_| owner(&dir.join("NODE")) == Some(0)) {

@@ -80,7 +80,8 @@ pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), 
 }
 
 async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
-    let (options, survivors) = (args.evidence.options()?, open(args).await?);
+    let options = args.evidence.options()?;
+    let survivors = open(args).await?;
     let planned = survivors.plan_with(&args.targets, &options, &Steps::default()).await?;
     loss::print_loss(format, describe(format, &survivors), &planned);
     let name = &survivors.best().node.identity.cluster_name;
@@ -89,8 +90,10 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
 }
 
 async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
-    let (config, options) = (configuration::load(&args.config)?.config, args.start.add_to(args.source.evidence.options()?));
-    let (node, survivors) = (NewNode::of(&config)?, open(&args.source).await?);
+    let config = configuration::load(&args.config)?.config;
+    let options = args.start.add_to(args.source.evidence.options()?);
+    let node = NewNode::of(&config)?;
+    let survivors = open(&args.source).await?;
     let name = &survivors.best().node.identity.cluster_name;
     if args.confirm.as_ref() != Some(name) {
         let message = format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");

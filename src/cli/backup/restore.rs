@@ -60,7 +60,8 @@ fn parse_time(text: &str) -> Result<LedgerTime, String> {
 }
 
 pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
-    let (config, options) = (configuration::load(&args.config)?.config, args.start.add_to(args.evidence.options()?));
+    let config = configuration::load(&args.config)?.config;
+    let options = args.start.add_to(args.evidence.options()?);
     let node = NewNode::of(&config)?;
     let target = Target::open(&args.at.target)?.with_identities(options.identities.clone());
     let backup = catalog::find(&target, args.id.as_deref()).await?;

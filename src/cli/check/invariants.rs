@@ -86,7 +86,8 @@ fn check_not_behind(scan: &ScanHeader, resumed_after: Option<u64>) -> Result<(),
 }
 
 fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
-    let (node, index) = (scan.node_id, scan.applied_index);
+    let node = scan.node_id;
+    let index = scan.applied_index;
     if scan.scanned_digest != scan.digest {
         return Err(failed(format!("node {node}'s stored records differ from what it applied, at log index {index}")));
     }

@@ -149,7 +149,8 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     // Only the leader knows how far the others lag.
     let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
     let silent = responses.len() - statuses.len();
-    let (mut rows, mut errors) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut errors = Vec::new();
     for (address, status) in responses {
         match status {
             Ok(status) => rows.push(describe(address, &status, leader)),
@@ -297,7 +298,8 @@ mod tests {
 
     #[test]
     fn notes_cover_the_current_repair_and_those_of_the_last_day() {
-        let (cause, detail) = ("torn_write".to_owned(), "a zeroed tail".to_owned());
+        let cause = "torn_write".to_owned();
+        let detail = "a zeroed tail".to_owned();
         let past = |number, started_at_ms, finished_at_ms| Repair {
             number,
             cause: cause.clone(),

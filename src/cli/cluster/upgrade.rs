@@ -29,7 +29,8 @@ pub(crate) async fn run(global: &Global, command: UpgradeCommand) -> Result<(), 
 }
 
 async fn status(global: &Global) -> Result<(), Failure> {
-    let (servers, call) = (global.admins(), Call::read("reading the feature levels"));
+    let servers = global.admins();
+    let call = Call::read("reading the feature levels");
     let message = GetUpgradeStatusRequest {};
     let status = servers.send(&call, Client::get_upgrade_status, &message).await?;
     let members = status.members.iter().map(describe).collect();
@@ -69,7 +70,8 @@ fn next_step(status: &GetUpgradeStatusResponse) -> String {
 
 async fn finalize(global: &Global) -> Result<(), Failure> {
     let call = Call::write("finalizing the upgrade", "stampede upgrade status", "stampede upgrade finalize");
-    let (servers, message) = (global.admins(), FinalizeUpgradeRequest {});
+    let servers = global.admins();
+    let message = FinalizeUpgradeRequest {};
     let raised = servers.send(&call, Client::finalize_upgrade, &message).await?;
     output::print_record(global.output, vec![("previous_level", json!(raised.previous_level)), ("level", json!(raised.level))]);
     Ok(())

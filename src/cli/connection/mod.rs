@@ -410,7 +410,8 @@ mod tests {
         futures_util::future::join_all(table.map(async |(reason, expected)| {
             let (_listener, address) = silent_listener().await;
             let attempts = std::cell::Cell::new(0);
-            let (servers, write) = (ending_with(expected, &address), write());
+            let servers = ending_with(expected, &address);
+            let write = write();
             let result = servers.call::<()>(&write, async |_| {
                 attempts.set(attempts.get() + 1);
                 Err(if attempts.get() == 1 { Status::unavailable("gone") } else { refused(GrpcCode::NotFound, reason, "none") })

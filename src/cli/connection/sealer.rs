@@ -140,8 +140,10 @@ impl Sealers {
         let transfer = Duration::from_secs(upload.original.len() as u64 / CLI_UPLOAD_BYTES_PER_SECOND_MIN);
         let within = self.timeout.unwrap_or(CLI_SEALER_TIMEOUT + transfer);
         // A sealer that hangs must leave time for another.
-        let (deadline, share) = (Instant::now() + within, if requests.len() > 1 { within / 2 } else { within });
-        let (mut attempts, mut delay) = (Attempts::default(), CLI_RETRY_DELAY);
+        let deadline = Instant::now() + within;
+        let share = if requests.len() > 1 { within / 2 } else { within };
+        let mut attempts = Attempts::default();
+        let mut delay = CLI_RETRY_DELAY;
         loop {
             for (address, request) in self.addresses.iter().zip(&requests) {
                 let request = request.try_clone().expect("the body is in memory");
@@ -184,7 +186,8 @@ impl Attempts {
     /// Fails if the problem is a refusal, which no further attempt would change.
     fn record(&mut self, address: &str, problem: Problem, upload: &Upload) -> Result<(), Failure> {
         if problem.effect == "none" {
-            let (message, reason) = (format!("{}: {}", upload.action(), problem.text()), &problem.reason);
+            let message = format!("{}: {}", upload.action(), problem.text());
+            let reason = &problem.reason;
             let (code, next) = problem.advice();
             let leaves_doubt = REFUSALS_OF_ONE_SEALER.contains(&reason.as_str())
                 || is_transient_refusal(reason)
@@ -207,7 +210,8 @@ impl Attempts {
     }
 
     fn give_up(self, upload: &Upload, within: Duration) -> Failure {
-        let (action, within) = (upload.action(), humantime::format_duration(within));
+        let action = upload.action();
+        let within = humantime::format_duration(within);
         let Some((address, problem)) = self.last else {
             let message = format!("{action}: cannot connect to a sealer at {}", self.unreachable.join(", "));
             let next = "start `stampede sealer`, or name one with --sealer; for HTTPS, --tls-dir needs the ca.crt of its \

@@ -165,7 +165,8 @@ impl Demo {
     }
 
     async fn start_sealer(&mut self) -> Result<(), Failure> {
-        let (ports, deadline) = (sealer::Ports::of(self.port_base), Instant::now() + START_TIMEOUT);
+        let ports = sealer::Ports::of(self.port_base);
+        let deadline = Instant::now() + START_TIMEOUT;
         let process = sealer::start(&self.folder, ports, &self.clients().addresses)?;
         let process = self.sealer.insert(process);
         while !sealer::is_ready(ports).await? {
@@ -250,7 +251,8 @@ fn instructions(folder: &Path, base: u16) -> String {
     let binary = std::env::current_exe().unwrap_or_default();
     let binaries = binary.parent().unwrap_or(Path::new("."));
     let Ports { client, admin, metrics, .. } = Ports::of(1, base);
-    let (sealer, letter) = (sealer::Ports::of(base).documents, folder.join(sealer::LETTER_FILE));
+    let sealer = sealer::Ports::of(base).documents;
+    let letter = folder.join(sealer::LETTER_FILE);
     format!(
         "Three nodes and a sealer are running. Their data and logs are in {} until the demo exits.\n\n\
          \x20 Console         http://127.0.0.1:{admin}/console/\n\

@@ -34,14 +34,17 @@ pub(super) async fn prepare(admins: &Servers, clients: &Servers) -> Result<Recor
     };
     let amount_idr = clients.send(&call, Client::place_order, &order).await?.amount_idr;
     clients.send(&call, Client::cancel_order, &CancelOrderRequest { order_id: order_id.clone() }).await?;
-    let (gateway, payment_id, method) = (GATEWAY.to_owned(), PAYMENT_ID.to_owned(), "gopay".to_owned());
+    let gateway = GATEWAY.to_owned();
+    let payment_id = PAYMENT_ID.to_owned();
+    let method = "gopay".to_owned();
     Ok(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, method, ..Default::default() })
 }
 
 /// On a busy machine, `Init` responds before the new cluster has raised its level. After the
 /// timeout, the refusal of the next call names the cause.
 async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
-    let (call, deadline) = (Call::read("reading the feature level"), Instant::now() + START_TIMEOUT);
+    let call = Call::read("reading the feature level");
+    let deadline = Instant::now() + START_TIMEOUT;
     while Instant::now() < deadline
         && admins.send(&call, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {}).await?.level
             < FeatureLevel::TWO.0

@@ -56,7 +56,8 @@ type Files = BTreeMap<String, Vec<u8>>;
 pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), Failure> {
     let DebugCommand::Bundle(args) = command;
     let collected = join_all(global.admin.iter().map(|address| collect(global, args, address))).await;
-    let (mut nodes, mut silent) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut silent = Vec::new();
     for (address, files) in global.admin.iter().zip(collected) {
         match files {
             Ok(files) => nodes.push((address.clone(), files)),
@@ -103,7 +104,8 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
     let mut parts = servers.send(&call, Client::collect_debug_files, &request).await?;
     let broken_off =
         |cause: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {cause}"), "run the command again");
-    let (mut files, mut bytes) = (Files::new(), 0);
+    let mut files = Files::new();
+    let mut bytes = 0;
     loop {
         let part = timeout(global.timeout, parts.message()).await;
         let part =
@@ -169,7 +171,8 @@ impl Bundle {
         // Identify nodes by their position in --admin, because addresses are redacted.
         let place = |address: &String| global.admin.iter().position(|known| known == address).map_or(0, |at| at + 1);
         let errors = silent.iter().map(|(address, failure)| {
-            let (place, message) = (place(address), &failure.message);
+            let place = place(address);
+            let message = &failure.message;
             let shown = if args.unredacted { message.clone() } else { message.replace(address, &format!("<admin-{place}>")) };
             json!({ "admin": place, "error": shown })
         });

@@ -46,7 +46,8 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
         LogLevelCommand::Reset => Some(SetLogLevelRequest::default()),
     };
     let responses = join_all(global.admin.iter().map(|address| get_or_set(global, address, set.as_ref()))).await;
-    let (mut rows, mut failures) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut failures = Vec::new();
     for (address, level) in global.admin.iter().zip(responses) {
         match level {
             Ok(level) => rows.push(describe(address, &level)),

@@ -100,7 +100,8 @@ fn check_hosts(hosts: &[String]) -> Result<(), Failure> {
 fn check_authority(certs: &Path, name: &str) -> Result<(), Failure> {
     let refused =
         |problem| Failure::new(Code::RefusedForSafety, problem, "check the name, or choose another folder with --dir");
-    let (file, uri) = (certs.join(AUTHORITIES), format!("spiffe://{name}"));
+    let file = certs.join(AUTHORITIES);
+    let uri = format!("spiffe://{name}");
     let all = tls_dir::certificates(&file).map_err(refused)?;
     if all.iter().any(|der| Certificate::parse(der).is_ok_and(|authority| authority.uris.contains(&uri))) {
         return Ok(());

@@ -83,7 +83,8 @@ pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
     let join = args.join.as_deref().map(input::unquote);
     if let Some(text) = join {
         let refused = |problem| Failure::new(Code::Usage, problem, "create a token with `stampede member add`");
-        let (theirs, ours) = (token::parse(text).map_err(refused)?.cluster_name, &machines.config.cluster.name);
+        let theirs = token::parse(text).map_err(refused)?.cluster_name;
+        let ours = &machines.config.cluster.name;
         if theirs != *ours {
             return Err(refused(format!("the token is for cluster {theirs:?}, but this folder is that of {ours}")));
         }
@@ -130,7 +131,8 @@ impl<'a> Machines<'a> {
             text.map_err(|error| invalid(format!("cannot read {}: {error}", dir.join(name).display())))
         };
         let shared = read(SHARED)?;
-        let (mut files, mut serial_keys) = (Vec::new(), String::new());
+        let mut files = Vec::new();
+        let mut serial_keys = String::new();
         for (section, name) in named_files(&shared).map_err(invalid)? {
             if section == "serials" {
                 serial_keys.extend([name.as_str(), "\n"]);
@@ -190,7 +192,8 @@ impl<'a> Machines<'a> {
     /// Returns the folder of the host's certificate, which is issued if there is none. A new member
     /// always gets a new key, because that of the member which it replaces is locked out.
     fn certificate(&self, host: &str, is_new_member: bool) -> Result<PathBuf, Failure> {
-        let (certs, folder) = (self.dir.join(CERTS), self.dir.join(CERTS).join(host));
+        let certs = self.dir.join(CERTS);
+        let folder = self.dir.join(CERTS).join(host);
         let read = || tls_dir::key_pair(&folder)?.certificate();
         let existing = folder.join(CERTIFICATE).exists().then(read).transpose().map_err(unusable_certificate)?;
         let is_kept = existing.is_some() && !is_new_member;

@@ -129,7 +129,9 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         account_id: args.account.unwrap_or_default(),
         order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
     };
-    let (mut list, mut is_any_due, mut is_any_taken) = (List::new(global, "listing payments"), false, false);
+    let mut list = List::new(global, "listing payments");
+    let mut is_any_due = false;
+    let mut is_any_taken = false;
     let page = async |page_token| {
         request.page_token = page_token;
         let page =
@@ -162,8 +164,8 @@ pub(super) async fn each_payment(
     filter: ListPaymentsRequest,
     mut take: impl FnMut(Payment),
 ) -> Result<u64, Failure> {
-    let (mut list, mut request) =
-        (List::new(global, "listing payments"), ListPaymentsRequest { page_size: page_size(None), ..filter });
+    let mut list = List::new(global, "listing payments");
+    let mut request = ListPaymentsRequest { page_size: page_size(None), ..filter };
     loop {
         let page =
             list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;

@@ -43,7 +43,8 @@ fn describe_receipt(receipt: Option<Receipt>) -> Record {
 
 /// Returns the state of what a write is about, as far as the response tells it.
 fn describe_present(present: Option<PresentState>) -> Record {
-    let (PresentState { order, payment, stamp, .. }, mut record) = (present.unwrap_or_default(), Record::new());
+    let PresentState { order, payment, stamp, .. } = present.unwrap_or_default();
+    let mut record = Record::new();
     if let Some(order) = order {
         record.push(("order_state", short_name(order.state().as_str_name(), "ORDER_STATE_")));
         record.push(("order_unused", json!(order.unused)));

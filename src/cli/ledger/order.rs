@@ -184,7 +184,8 @@ async fn pay(global: &Global, args: PayArgs) -> Result<(), Failure> {
     if !args.yes && output::is_interactive() {
         confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
     }
-    let (order_id, method) = (args.order_id.to_string(), args.method.unwrap_or_default().to_ascii_lowercase());
+    let order_id = args.order_id.to_string();
+    let method = args.method.unwrap_or_default().to_ascii_lowercase();
     let message = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, ..Default::default() };
     if args.approval.approve {
         return approve::run(global, (&message.gateway, &message.payment_id), approve::payment(&message)).await;

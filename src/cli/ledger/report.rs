@@ -45,9 +45,11 @@ fn describe(day: String, gateway: &str, sums: &Sums) -> Record {
 }
 
 pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure> {
-    let ([recorded_from_ms, recorded_until_ms], gateway) = (args.period.bounds()?, args.gateway.unwrap_or_default());
+    let [recorded_from_ms, recorded_until_ms] = args.period.bounds()?;
+    let gateway = args.gateway.unwrap_or_default();
     let filter = ListPaymentsRequest { gateway, recorded_from_ms, recorded_until_ms, ..ListPaymentsRequest::default() };
-    let (mut rows, mut total) = (BTreeMap::<_, Sums>::new(), Sums::default());
+    let mut rows = BTreeMap::<_, Sums>::new();
+    let mut total = Sums::default();
     let mut taken = 0_i64;
     let add = |mut payment: Payment| {
         let gateway = payment.name.take().unwrap_or_default().gateway;

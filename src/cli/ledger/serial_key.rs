@@ -36,7 +36,9 @@ pub(crate) async fn run(global: &Global, command: SerialKeyCommand) -> Result<()
 }
 
 async fn status(global: &Global) -> Result<(), Failure> {
-    let (servers, call, message) = (global.admins(), Call::read("reading the serial keys"), GetSerialKeysRequest {});
+    let servers = global.admins();
+    let call = Call::read("reading the serial keys");
+    let message = GetSerialKeysRequest {};
     let status = servers.send(&call, Client::get_serial_keys, &message).await?;
     output::print_records(global.output, &COLUMNS, rows(&status));
     for member in status.members.iter().filter(|member| !member.problem.is_empty()) {
@@ -69,7 +71,8 @@ async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
         Failure::new(Code::Usage, "a check value has 16 hexadecimal digits", next)
     })?;
     let again = format!("stampede serial-key rotate {key_check}");
-    let (servers, call) = (global.admins(), Call::write("rotating the serial key", "stampede serial-key status", again));
+    let servers = global.admins();
+    let call = Call::write("rotating the serial key", "stampede serial-key status", again);
     let message = RotateSerialKeyRequest { key_check };
     let rotated = servers.send(&call, Client::rotate_serial_key, &message).await?;
     let rotation = rotated.rotation.unwrap_or_default();

@@ -121,7 +121,8 @@ impl<'a> Recorder<'a> {
         payouts: &[Payout],
         is_at_gateway: impl Fn(usize) -> bool,
     ) -> (BTreeMap<usize, Verdict>, Option<(usize, Failure)>) {
-        let (mut verdicts, mut rounds) = (BTreeMap::new(), BTreeMap::<u32, Vec<usize>>::new());
+        let mut verdicts = BTreeMap::new();
+        let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
         payouts.iter().enumerate().for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
         for round in rounds.into_values() {
             let attempt = async |index: usize| (index, self.verdict(&payouts[index], is_at_gateway(index)).await);
@@ -212,8 +213,8 @@ impl<'a> Recorder<'a> {
     }
 
     async fn pay(&self, message: &SettleRefundRequest) -> Result<Verdict, Failure> {
-        let (SettleRefundRequest { gateway, payment_id, amount_idr, reference }, admins) =
-            (message.clone(), self.global.admins());
+        let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = message.clone();
+        let admins = self.global.admins();
         let call =
             Call::write("recording the payout", format!("stampede payment get {gateway}/{payment_id}"), "repeat the command");
         let (receipt, effect, loss_idr) = if self.are_lost {
@@ -293,6 +294,7 @@ fn name_of(payment: &Payment) -> String {
 }
 
 fn request(payout: &Payout, payment_id: &str, reference: &str) -> SettleRefundRequest {
-    let (gateway, amount_idr) = (payout.gateway.clone(), payout.amount_idr.unwrap_or_default());
+    let gateway = payout.gateway.clone();
+    let amount_idr = payout.amount_idr.unwrap_or_default();
     SettleRefundRequest { gateway, payment_id: payment_id.to_owned(), amount_idr, reference: reference.to_owned() }
 }

@@ -41,7 +41,8 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     let again = format!("stampede order void {order_id} --yes{}", if args.seller_fault { " --seller-fault" } else { "" });
     let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);
     let got = order::get(global, order_id, false).await?;
-    let (order, now) = (got.order.unwrap_or_default(), got.mark.unwrap_or_default().ledger_time_ms);
+    let order = got.order.unwrap_or_default();
+    let now = got.mark.unwrap_or_default().ledger_time_ms;
     // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
         let in_force = if args.seller_fault { None } else { Some(settings::fetch(global).await?) };
@@ -144,7 +145,8 @@ impl VoidPreview {
             return Err(Refusal::VoidWindowClosed);
         }
         let price = Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0));
-        let (paid_idr, reversed_idr) = (order.amount_idr + paid.fee_idr, withdrawn_idr(paid));
+        let paid_idr = order.amount_idr + paid.fee_idr;
+        let reversed_idr = withdrawn_idr(paid);
         let share = policy.map_or(paid_idr, |policy| i64::try_from(policy.refund_of(price).as_idr()).unwrap_or(i64::MAX));
         let paid_by = order.paid_by.clone().unwrap_or_default();
         Ok(Self {
@@ -182,7 +184,9 @@ impl VoidPreview {
 
 impl fmt::Display for VoidPreview {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (paid, back, kept) = (rupiah(self.paid_idr), rupiah(self.refund_idr), rupiah(self.kept_idr()));
+        let paid = rupiah(self.paid_idr);
+        let back = rupiah(self.refund_idr);
+        let kept = rupiah(self.kept_idr());
         let last = (self.first_number + u64::from(self.stamps)).saturating_sub(1);
         writeln!(f, "voiding order {}, paid with {paid} ({}):", self.order_id, self.paid_by)?;
         writeln!(f, "  refunded:         {back} ({} %)", self.percent)?;
@@ -204,7 +208,8 @@ mod tests {
     const ISSUED_AT_MS: i64 = 1_725_260_400_000;
 
     fn issued() -> Order {
-        let (gateway, payment_id) = ("midtrans".to_owned(), "p-1".to_owned());
+        let gateway = "midtrans".to_owned();
+        let payment_id = "p-1".to_owned();
         Order {
             order_id: "an-order".to_owned(),
             amount_idr: 10_001,

@@ -57,8 +57,12 @@ type Answer = (StatusCode, Value);
 pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
     let webhook = Some(WEBHOOK.resolve(&webhook)?).filter(|given| !given.is_empty()).unwrap_or_else(|| global.webhook.clone());
-    let (notifications, dialer) = (read(&file)?, global.credentials.dialer()?);
-    let (mut records, mut left, mut rejected, mut last_error) = (Vec::new(), Vec::new(), 0, None);
+    let notifications = read(&file)?;
+    let dialer = global.credentials.dialer()?;
+    let mut records = Vec::new();
+    let mut left = Vec::new();
+    let mut rejected = 0;
+    let mut last_error = None;
     let mut retry_for = global.timeout;
     for notification in &notifications {
         let sent = send(&webhook, dialer, notification, retry_for).await;
@@ -77,7 +81,8 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
             }
         }
     }
-    let (sent, unsent) = (records.len(), notifications.get(records.len()));
+    let sent = records.len();
+    let unsent = notifications.get(records.len());
     output::print_records(global.output, &["line", "gateway", "status", "outcome", "payment", "message"], records);
     note!("{} sent, {rejected} rejected", counted(sent, "notification"));
     let again = "run the command again: it is safe to repeat";
@@ -138,7 +143,8 @@ struct Stuck {
 /// Tries every node, and starts over for as long as `retry_for`, until one returns a status
 /// other than 503.
 async fn send(addresses: &[String], dialer: &Dialer, notice: &Notification, retry_for: Duration) -> Result<Answer, Stuck> {
-    let (deadline, mut stuck) = (Instant::now() + retry_for, Stuck::default());
+    let deadline = Instant::now() + retry_for;
+    let mut stuck = Stuck::default();
     let within = CLI_ATTEMPT_TIMEOUT + MIDTRANS_STATUS_TIMEOUT;
     loop {
         for address in addresses {

@@ -266,7 +266,8 @@ mod tests {
             (header("payment_window_ms"), cell("payment_window_ms", &json!(60_000))),
             ("payment_window", "1m".to_owned())
         );
-        let (last, behind) = (253_402_300_799_999_u64, 253_402_300_800_000_u64);
+        let last = 253_402_300_799_999_u64;
+        let behind = 253_402_300_800_000_u64;
         assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");
         assert_eq!(cell("expires_at_ms", &json!(behind)), behind.to_string(), "too large for a date");
     }

@@ -52,7 +52,8 @@ async fn print_to(
     mut page: impl AsyncFnMut(String) -> Result<Page, Failure>,
 ) -> Result<Option<Printed>, Failure> {
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
-    let (mut lines, mut page_token) = (ListRenderer::new(format, columns), String::new());
+    let mut lines = ListRenderer::new(format, columns);
+    let mut page_token = String::new();
     loop {
         let Page { mut records, next_page_token } = page(page_token).await.map_err(|failure| lines.interrupted(failure))?;
         let are_more = records.len() > left;
@@ -85,7 +86,8 @@ impl<'a> ListRenderer<'a> {
     }
 
     fn render(&mut self, records: Vec<Record>, is_last: bool) -> String {
-        let (is_first, is_empty) = (self.printed == 0, records.is_empty());
+        let is_first = self.printed == 0;
+        let is_empty = records.is_empty();
         self.printed += records.len();
         match self.format {
             Format::Json => json(records, is_first, is_last),
@@ -192,7 +194,8 @@ mod tests {
     /// Prints an endless list with one record per page, and returns the number of pages requested
     /// and the result. Page `breaks_at` fails, and the pipe closes after `read` lines.
     async fn printed(limit: Option<u32>, breaks_at: usize, read: usize) -> (usize, Result<Option<(usize, bool)>, Failure>) {
-        let (asked, written) = (Cell::new(0), RefCell::new(String::new()));
+        let asked = Cell::new(0);
+        let written = RefCell::new(String::new());
         let page = async |token: String| {
             assert_eq!(token, if asked.get() == 0 { String::new() } else { asked.get().to_string() });
             let lines = written.borrow().lines().count();

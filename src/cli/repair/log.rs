@@ -49,7 +49,8 @@ pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
 }
 
 fn record(repair: &LogRepair, outcome: &str) -> Record {
-    let (damaged, kept) = (repair.damaged.as_ref(), &repair.kept);
+    let damaged = repair.damaged.as_ref();
+    let kept = &repair.kept;
     vec![
         ("node", json!(repair.identity.node_id)),
         ("cluster", json!(repair.identity.cluster_name)),

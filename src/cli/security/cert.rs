@@ -177,7 +177,8 @@ impl IssueArgs {
                 );
             }
             for Certificate { subject, .. } in distrusted {
-                let (folder, trusted) = (folder.display(), self.dir.join(AUTHORITIES));
+                let folder = folder.display();
+                let trusted = self.dir.join(AUTHORITIES);
                 note!("warning: {folder} no longer trusts the CA {subject:?}, because that is not in {}", trusted.display());
             }
         }
@@ -190,7 +191,8 @@ impl IssueArgs {
         let is_same = |one: &str, other: &str| {
             one.parse::<IpAddr>().map_or(one.eq_ignore_ascii_case(other), |ip| other.parse() == Ok(ip))
         };
-        let (mut renewals, mut not_found) = (Vec::new(), self.drop.clone());
+        let mut renewals = Vec::new();
+        let mut not_found = self.drop.clone();
         for (name, mut hosts) in folders {
             if let Some(both) = self.drop.iter().find(|dropped| hosts.iter().any(|host| is_same(host, dropped))) {
                 let message = format!("{both} is a name that the new certificate must have");

@@ -84,7 +84,8 @@ impl Context {
         let or = |given: Vec<String>, saved| if given.is_empty() { saved } else { given };
         let path =
             |given: &Option<String>| given.as_deref().map(input::unquote).filter(|path| !path.is_empty()).map(PathBuf::from);
-        let (tls_dir, api_key_file) = (path(&flags.tls_dir), path(&flags.api_key_file));
+        let tls_dir = path(&flags.tls_dir);
+        let api_key_file = path(&flags.api_key_file);
         // A key outranks a certificate, so the context's key would hide a certificate that is
         // given.
         let saved_key = self.api_key_file.filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));

@@ -49,7 +49,8 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
     pub(crate) fn advance(&self, floor: u64, applied_end: u64, matched_end: impl Fn(u64) -> Option<u64>) -> Option<u64> {
         let mut holds = self.0.lock();
         holds.retain(|node_id, hold| {
-            let (matched_end, is_sending) = (matched_end(*node_id), hold.transfer.strong_count() > 0);
+            let matched_end = matched_end(*node_id);
+            let is_sending = hold.transfer.strong_count() > 0;
             if is_sending || matched_end > Some(hold.needed) {
                 hold.needed = hold.needed.max(matched_end.unwrap_or(0));
                 hold.progressed_at = TypeConfig::<RT>::now();

@@ -80,7 +80,8 @@ impl LogSizes {
     /// Returns y at `x` on the line through the marks, or `None` before the first mark.
     fn interpolate(&self, x: u64, point: fn(Mark) -> (u64, u64)) -> Option<u64> {
         let after = self.marks.partition_point(|mark| point(*mark).0 <= x);
-        let ((x0, y0), (x1, y1)) = (point(self.mark(after.checked_sub(1)?)), point(self.mark(after)));
+        let (x0, y0) = point(self.mark(after.checked_sub(1)?));
+        let (x1, y1) = point(self.mark(after));
         Some(if x >= x1 { y1 } else { y0 + (x - x0).saturating_mul(y1 - y0) / (x1 - x0) })
     }
 }

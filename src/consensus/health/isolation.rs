@@ -97,7 +97,8 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
         if self.check_contact() {
             return self.is_held_down();
         }
-        let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
+        let now = TypeConfig::<RT>::now();
+        let term = self.metrics.borrow_watched().current_term;
         let mut outage = self.outage();
         // If no request saw the outage for a whole request deadline, this may be a separate one.
         let is_same_outage =

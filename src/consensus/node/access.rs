@@ -58,7 +58,8 @@ where
         if self.inner.stopped.load(Ordering::Acquire) {
             return Err(MemberError::Stopped("consensus has stopped".to_owned()));
         }
-        let (leadership, no_leader) = (self.leadership(), MemberError::NotLeader { leader: None });
+        let leadership = self.leadership();
+        let no_leader = MemberError::NotLeader { leader: None };
         let Some(leader) = leadership.leader().filter(|_| self.hears_leader()) else { return Err(no_leader) };
         if leadership.is_me(leader) {
             return self.propose_record(command, within).await;

@@ -46,7 +46,8 @@ where
     /// # Errors
     /// See [`MemberError`].
     pub async fn set_address(&self, mut to: MemberNode, within: Duration) -> Result<(MemberNode, bool), MemberError> {
-        let (deadline, node_id) = (TypeConfig::<RT>::now() + within, to.node_id);
+        let deadline = TypeConfig::<RT>::now() + within;
+        let node_id = to.node_id;
         if self.runs_at(node_id, &to.peer_address).await {
             to.peer_address.clear();
         }

@@ -61,7 +61,8 @@ where
 
     /// Only the leader knows whether another node is draining, and only if that node responds.
     fn check_drill_may_drain(&self) -> Result<(), String> {
-        let (status, draining) = (self.status(), &self.inner.draining);
+        let status = self.status();
+        let draining = &self.inner.draining;
         if status.role != Role::Leader {
             return Err(format!("node {} is not the leader", status.node_id));
         }

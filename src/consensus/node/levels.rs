@@ -117,12 +117,14 @@ where
     ) -> Result<(FeatureLevel, FeatureLevel), MemberError> {
         let changing = self.begin_change_when_current(deadline).await?;
         let survey = self.survey_levels().await;
-        let (before, target) = (survey.level(), target_of(&survey));
+        let before = survey.level();
+        let target = target_of(&survey);
         if target <= before {
             return Ok((before, before));
         }
         survey.check(target)?;
-        let (node, (done, is_done)) = (self.clone(), oneshot::channel());
+        let node = self.clone();
+        let (done, is_done) = oneshot::channel();
         drop(TypeConfig::<RT>::spawn(async move { drop(done.send(node.pledge_and_propose(target, changing).await)) }));
         match TypeConfig::<RT>::timeout_at(deadline, is_done).await {
             Ok(Ok(raised)) => raised.map(|()| (before, target)),
@@ -187,7 +189,8 @@ where
     /// The pledge could not be saved, which stops the node.
     pub async fn on_level(&self, request: LevelRequest) -> Result<LevelResponse, PeerError> {
         let ledger = &self.inner.ledger;
-        let (pledge, supported) = (FeatureLevel(request.pledge), ledger.supported_level());
+        let pledge = FeatureLevel(request.pledge);
+        let supported = ledger.supported_level();
         if pledge <= supported {
             self.pledge(pledge).await?;
         }

@@ -216,7 +216,8 @@ where
     }
 
     fn begin_change(&self) -> Result<ChangeGuard, MemberError> {
-        let (term, flag) = (self.term_as_leader()?, &self.inner.changing_members);
+        let term = self.term_as_leader()?;
+        let flag = &self.inner.changing_members;
         if flag.swap(true, Ordering::AcqRel) {
             let message = "another request is changing the members or the feature level; retry when it has finished";
             return Err(MemberError::InProgress(message.to_owned()));

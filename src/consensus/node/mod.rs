@@ -276,7 +276,8 @@ where
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
         self.require_level_of(&commands, within).await?;
-        let (called_at, is_real) = (TypeConfig::<RT>::now(), commands.iter().all(|command| command.in_ledger().0.is_none()));
+        let called_at = TypeConfig::<RT>::now();
+        let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
         #[cfg(feature = "planted-bugs")]
         let refunds =
             Bug::RefundOutsideLog.is_active().then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
@@ -354,7 +355,8 @@ where
 
     /// Stops Raft because of `error`, and returns the error for the peer whose call found it.
     fn stop_for(&self, error: StorageError) -> PeerError {
-        let (why, raft) = (self.inner.log.failure().record(error), self.inner.raft.clone());
+        let why = self.inner.log.failure().record(error);
+        let raft = self.inner.raft.clone();
         drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
         PeerError::Stopped(why.to_string())
     }

@@ -64,7 +64,8 @@ where
         // would be compared with.
         let match_index = Arc::new(OnceLock::new());
         let first_match_index = match_index.clone();
-        let (node, applied) = (self.clone(), self.inner.ledger.meta().applied);
+        let node = self.clone();
+        let applied = self.inner.ledger.meta().applied;
         let requests = requests.then(move |request| {
             first_match_index.get_or_init(|| request.match_index);
             unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
@@ -73,10 +74,13 @@ where
         });
         let requests =
             requests.scan((), move |(), request| std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok()));
-        let (heard, time) = (self.inner.leader_contact.clone(), self.inner.time.clone());
-        let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
+        let heard = self.inner.leader_contact.clone();
+        let time = self.inner.time.clone();
+        let low_disks = self.inner.low_disks.clone();
+        let draining = self.inner.draining.clone();
         // As of the stream's start, because a response may be computed before a repair finishes.
-        let (gate, is_in_repair) = (self.inner.gate.clone(), self.inner.gate.phase() != Phase::Trusted);
+        let gate = self.inner.gate.clone();
+        let is_in_repair = self.inner.gate.phase() != Phase::Trusted;
         let replay = self.inner.replay.clone();
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
@@ -198,7 +202,8 @@ where
         }
         self.check_snapshot(vote.unwrap_or_default(), meta, &snapshot).await?;
         let level = meta.cluster.level;
-        let (vote, meta) = (wire::vote_from_wire(vote)?, wire::snapshot_meta(meta)?);
+        let vote = wire::vote_from_wire(vote)?;
+        let meta = wire::snapshot_meta(meta)?;
         // openraft would panic on a snapshot from a later term than the vote.
         if meta.last_log_id.is_some_and(|last| last.leader_id.term > vote.leader_id.term) {
             return Err(PeerError::Refused(format!("snapshot {meta} is from a later term than its sender's vote {vote}")));

@@ -27,7 +27,8 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
 /// Returns what to replay in the background. That is nothing if the node cannot vote anyway, or if
 /// openraft first has to install a snapshot.
 pub(super) fn background_replay<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S, gate: &Gate) -> Replay {
-    let (applied, committed) = (applied_end_of(&ledger.meta()), log.committed_and_last().0.map_or(0, |at| at.index + 1));
+    let applied = applied_end_of(&ledger.meta());
+    let committed = log.committed_and_last().0.map_or(0, |at| at.index + 1);
     let is_deferred = gate.repair.is_none() && (snapshot_end(ledger)..committed).contains(&applied);
     Replay::until(if is_deferred { committed } else { 0 })
 }

@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn timeout_adapts_to_a_slow_leader() {
-        let (time, slow) = (ForwardTimeout::default(), LEAST * 3 / 2);
+        let time = ForwardTimeout::default();
+        let slow = LEAST * 3 / 2;
         time.record_response(slow);
         assert_eq!(time.timeout(), slow * 3);
         (0..50).for_each(|_| time.record_response(slow));

@@ -58,7 +58,8 @@ pub(super) struct Proposer<RT: AsyncRuntime, T> {
 impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     /// `reads` is the read path's semaphore; the proposer only observes it.
     pub(super) fn start(target: T, metrics: Arc<Metrics>, reads: Arc<Semaphore>, entries_in_flight_max: usize) -> Arc<Self> {
-        let (changed, aborted) = (Notify::new(), Notify::new());
+        let changed = Notify::new();
+        let aborted = Notify::new();
         let queue = Mutex::new(Batcher::new());
         let proposer = Arc::new(Self {
             target,
@@ -115,7 +116,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let deadline = queued_at + within;
         let progress = RequestState::queued();
         let (responder, answered) = oneshot::channel();
-        let (count, from_peer) = (commands.len(), matches!(sender, Origin::Peer));
+        let count = commands.len();
+        let from_peer = matches!(sender, Origin::Peer);
         let request = Request {
             portal: main_portal(&commands, from_peer),
             commands,

@@ -158,7 +158,9 @@ pub(crate) struct PriorityQueue<RT: AsyncRuntime> {
 
 impl<RT: AsyncRuntime> PriorityQueue<RT> {
     pub(crate) fn new() -> Self {
-        let (confirmations, portals, shares) = (Lane::new(), Vec::new(), Shares::default());
+        let confirmations = Lane::new();
+        let portals = Vec::new();
+        let shares = Shares::default();
         Self { confirmations, portals, turn: 0, shares, waiting: [0; LANES], from_peers: 0, arrivals: 0 }
     }
 
@@ -181,7 +183,8 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
 
     /// Whether the queue is below the limit of the request's class, or its portal below its share.
     pub(crate) fn has_room_for(&self, request: &Request<RT>) -> bool {
-        let (queued, limit) = (self.commands(), request.class.queue_commands_max());
+        let queued = self.commands();
+        let limit = request.class.queue_commands_max();
         let left = limit.saturating_sub(queued - self.shares.total());
         let has_share = || portals_of(&request.commands).holders().any(|(portal, _)| self.shares.has_room(portal, left));
         queued < limit || (queued < limits::QUEUE_COMMANDS_OVERDRAFT_MAX && has_share())

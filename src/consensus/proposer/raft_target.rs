@@ -118,7 +118,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let lost = self.leadership().wait_until_lost(*self.raft.node_id(), term);
         let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {
-                let (term, replies) = (written.log_id.leader_id.term, written.data);
+                let term = written.log_id.leader_id.term;
+                let replies = written.data;
                 self.note_beyond_lease(&batch, &replies);
                 #[cfg(feature = "planted-bugs")]
                 let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.allocate(term, replies) } else { replies };

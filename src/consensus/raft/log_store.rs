@@ -134,7 +134,8 @@ impl<L: LogStore> RaftLog<L> {
     /// Estimates the sizes of the entries that were stored before this start, from evenly spaced
     /// samples. Reading them all would compete with the node's recovery.
     pub(crate) async fn estimate_stored_sizes(&self) -> Result<(), StorageError> {
-        let (first, mut end) = (self.first_index(), self.with_sizes(LogSizes::known_from));
+        let first = self.first_index();
+        let mut end = self.with_sizes(LogSizes::known_from);
         // An odd stride samples both kinds of entry where orders and payments alternate.
         let stride = end.saturating_sub(first).div_ceil(limits::LOG_SIZE_SAMPLES) | 1;
         while end > first {
@@ -399,7 +400,8 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
             }
             append
         };
-        let (tail, failure) = (self.tail.clone(), self.failure.clone());
+        let tail = self.tail.clone();
+        let failure = self.failure.clone();
         let done = move |result: Result<(), StorageError>| {
             if result.is_ok() {
                 let mut tail = tail.lock();

@@ -103,7 +103,8 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
     fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P> {
-        let (links, heard) = (self.links.clone(), self.heard.clone());
+        let links = self.links.clone();
+        let heard = self.heard.clone();
         Network {
             target,
             link: links.get(target, node),
@@ -219,7 +220,9 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         snapshot: Snapshot<<P::Link as PeerLink>::Snapshot>,
         within: Duration,
     ) -> Result<raft::SnapshotResponse, StreamingError<TypeConfig<RT>>> {
-        let (to, last, link) = (self.target, snapshot.meta.last_log_id, self.link().clone());
+        let to = self.target;
+        let last = snapshot.meta.last_log_id;
+        let link = self.link().clone();
         if std::mem::replace(&mut self.logged_snapshot, last) != last {
             tracing::info!(event = "snapshot_sending", to, snapshot = %snapshot.meta, "sending a snapshot");
         }
@@ -274,7 +277,8 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
-        let (target, heard) = (self.target, self.heard.clone());
+        let target = self.target;
+        let heard = self.heard.clone();
         let is_heartbeat = self.append_answer_within.is_none();
         // One for each request in flight. Each gets one response, in order.
         let in_flight = Arc::new(Mutex::new(VecDeque::new()));
@@ -286,7 +290,8 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             if is_heartbeat {
                 heard.match_indexes.record_heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
             }
-            let (unanswered, match_index) = (heard.silence.record_send(target, term), heard.match_indexes.get(target, term));
+            let unanswered = heard.silence.record_send(target, term);
+            let match_index = heard.match_indexes.get(target, term);
             let marks = if is_heartbeat { heard.gate.marks() } else { heard.gate.mark_of(target).into_iter().collect() };
             raft::AppendRequest { marks, ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index) }
         };
@@ -313,7 +318,8 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
                     heard.draining.record_peer(target, response.draining);
                     heard.gate.record_follower(target, response.start, response.in_repair);
                 }
-                let (result, sent) = (append_result(response), in_flight.lock().pop_front());
+                let result = append_result(response);
+                let sent = in_flight.lock().pop_front();
                 if let (Ok(Ok(_) | Err(StreamAppendError::Conflict(_))), Some(sent)) = (&result, sent) {
                     heard.confirmations.record(target, sent);
                 }

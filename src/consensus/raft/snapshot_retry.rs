@@ -41,7 +41,8 @@ mod tests {
 
     #[test]
     fn only_refusals_back_off_and_up_to_a_limit() {
-        let (mut retry, refused) = (SnapshotRetry::default(), LinkError::Refused("no space".into()).into());
+        let mut retry = SnapshotRetry::default();
+        let refused = LinkError::Refused("no space".into()).into();
         let backoffs_ms = [(); 9].map(|()| retry.after(&refused).unwrap().unwrap().as_millis());
         assert_eq!(backoffs_ms, [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000]);
         assert_eq!(retry.after(&LinkError::Unreachable("down".into()).into()), Ok(None));

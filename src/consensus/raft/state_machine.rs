@@ -38,7 +38,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
     /// Also returns a watch on the index after the last applied entry.
     pub(crate) fn new(ledger: S, metrics: Arc<Metrics>, failure: FirstFailure) -> (Self, WatchReceiverOf<TypeConfig<RT>, u64>) {
         let (sender, receiver) = TypeConfig::<RT>::watch_channel(applied_end(&ledger.meta()));
-        let (applied_end, replay) = (Arc::new(Mutex::new(sender)), Arc::new(Replay::until(0)));
+        let applied_end = Arc::new(Mutex::new(sender));
+        let replay = Arc::new(Replay::until(0));
         (Self { ledger, metrics, failure, applied_end, replay }, receiver)
     }
 
@@ -50,7 +51,9 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         mut log: RaftLog<L>,
     ) -> impl Future<Output = io::Result<()>> + use<RT, S, L> {
         self.replay = replay.clone();
-        let (ledger, metrics, failure) = (self.ledger.clone(), self.metrics.clone(), self.failure.clone());
+        let ledger = self.ledger.clone();
+        let metrics = self.metrics.clone();
+        let failure = self.failure.clone();
         let this = Self { ledger, metrics, failure, applied_end: self.applied_end.clone(), replay };
         async move {
             let range = applied_end(&this.ledger.meta())..this.replay.end;

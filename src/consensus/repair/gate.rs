@@ -88,7 +88,8 @@ impl State {
 
     fn merge(&mut self, new: &MemberMark) {
         let known = self.marks.entry(new.node_id).or_insert(*new);
-        (known.entries, known.start) = (known.entries.max(new.entries), known.start.max(new.start));
+        known.entries = known.entries.max(new.entries);
+        known.start = known.start.max(new.start);
     }
 }
 
@@ -168,7 +169,8 @@ impl Gate {
     pub(crate) fn set_floor(&self, position: LogId) {
         let mut state = self.state.lock();
         if state.phase != Phase::Trusted {
-            (state.phase, state.is_history_lost) = (Phase::CatchingUp(position), false);
+            state.phase = Phase::CatchingUp(position);
+            state.is_history_lost = false;
         }
     }
 
@@ -279,7 +281,8 @@ impl Gate {
         // Before it installs a snapshot, openraft may truncate entries that this node had
         // acknowledged. The node's own mark remembers them.
         let own = self.mark_of(node_id).unwrap_or_default();
-        let (is_in_repair, cause) = (self.phase() != Phase::Trusted, self.repair.as_ref().map(Repair::cause));
+        let is_in_repair = self.phase() != Phase::Trusted;
+        let cause = self.repair.as_ref().map(Repair::cause);
         if is_in_repair && cause != Some(RepairCause::Restart) {
             None
         } else if mark.entries > own.entries && !(self.holds)(mark.entries) {

@@ -40,7 +40,8 @@ where
     F: Future<Output = Option<[HistoryPoint; 2]>>,
 {
     // The first differing record, if there is one, is within these.
-    let (mut candidates, mut at) = (0..index + 1, index);
+    let mut candidates = 0..index + 1;
+    let mut at = index;
     while !candidates.is_empty() {
         let [ours, theirs] = points(at).await.filter(|both| both.iter().all(|point| point.index == at))?;
         if (ours.term, &ours.entry_hash) != (theirs.term, &theirs.entry_hash) {

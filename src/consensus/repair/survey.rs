@@ -82,7 +82,8 @@ mod tests {
 
     #[test]
     fn only_the_most_up_to_date_voter_gives_a_floor() {
-        let (short, long) = (waiting(2, at(2, 5)), waiting(2, at(2, 9)));
+        let short = waiting(2, at(2, 5));
+        let long = waiting(2, at(2, 9));
         assert_eq!(verdict(&[long, short, trusted(4, None)], false), floor(4, at(2, 9)));
         assert_eq!(verdict(&[short, long, short], false), None);
         assert_eq!(verdict(&[trusted(2, at(2, 9)); 3], false), None);
@@ -90,14 +91,16 @@ mod tests {
 
     #[test]
     fn learner_counts_with_its_term_and_with_its_log_once_it_sees_itself_as_a_voter() {
-        let (voter, promoted) = (waiting(2, at(2, 5)), trusted(3, at(2, 6)));
+        let voter = waiting(2, at(2, 5));
+        let promoted = trusted(3, at(2, 6));
         assert_eq!(verdict(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false), floor(3, at(2, 5)));
         assert_eq!(verdict(&[voter, voter, voter, promoted], false), None);
     }
 
     #[test]
     fn lost_entry_stops_the_repair_if_it_may_have_been_committed() {
-        let (sound, torn) = (trusted(2, at(2, 5)), waiting(2, at(2, 5)));
+        let sound = trusted(2, at(2, 5));
+        let torn = waiting(2, at(2, 5));
         let had_more = NodeState { had_synced: at(2, 6), ..torn };
         assert_eq!(verdict(&[sound, had_more, sound], false), floor(2, at(2, 5)));
         assert_eq!(verdict(&[sound, had_more, torn], false), Some(Verdict::HistoryLost));
@@ -110,7 +113,8 @@ mod tests {
     /// lost.
     #[test]
     fn branch_that_a_later_leader_may_have_committed_is_not_overwritten() {
-        let (best, follower) = (trusted(3, at(3, 5)), NodeState { leader_term: 4, ..waiting(4, at(2, 5)) });
+        let best = trusted(3, at(3, 5));
+        let follower = NodeState { leader_term: 4, ..waiting(4, at(2, 5)) };
         assert_eq!(verdict(&[best, follower, follower], true), Some(Verdict::HistoryLost));
         assert_eq!(verdict(&[best, follower, follower], false), floor(4, at(3, 5)));
         assert_eq!(verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true), floor(4, at(3, 5)));

@@ -69,7 +69,8 @@ pub(super) fn decide<V: LedgerView>(
             if is_link || records.totals.payouts.policy.covers(&name.gateway) {
                 refund.payout.obstacle = Some(Obstacle::PayoutBounced);
             }
-            (correction.undone, correction.amount) = (Undone::Settlement, refund.amount);
+            correction.undone = Undone::Settlement;
+            correction.amount = refund.amount;
             records.totals.refunds += 1;
             records.totals.refunded = records.totals.refunded.minus(refund.amount);
             // It joins the end of the list of refunds due, and keeps its age.

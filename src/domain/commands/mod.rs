@@ -113,7 +113,8 @@ fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command:
             Some(refusal) => Ok(Decision::refused(place, refusal)),
             None => {
                 // Two credentials of one name are one person, in every rule and record.
-                let (caller, action) = (&attributed.0.with_credential_id(None), &attributed.1);
+                let caller = &attributed.0.with_credential_id(None);
+                let action = &attributed.1;
                 refund::approval::require(view, step, caller, action, decide(view, step, Some(caller), action)?)
             }
         },

@@ -45,7 +45,8 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
         return refused(Refusal::OrderStamped);
     }
     let totals = view.totals()?;
-    let (policy, recovery) = (policy_in_force(view, &totals)?, &totals.recovery);
+    let policy = policy_in_force(view, &totals)?;
+    let recovery = &totals.recovery;
     if reason == RefundReason::Void {
         if recovery.open.is_some() && !RestoreBug::VoidUnconfirmedStamps.is_active() {
             return refused(Refusal::RecoveryOpen);

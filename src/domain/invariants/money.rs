@@ -140,8 +140,10 @@ mod tests {
     fn changed_payment_amount_is_detected() {
         let mut ledger = clean();
         damage_payment(&mut ledger, "p1", |record| record.amount = Rupiah::from_idr(1));
-        let (issued_value, held) = (60_000, 7_500);
-        let (refund_due, refunded) = (29_999 + 22_500, 30_000);
+        let issued_value = 60_000;
+        let held = 7_500;
+        let refund_due = 29_999 + 22_500;
+        let refunded = 30_000;
         let received = issued_value + held + refund_due + refunded - 29_999;
         let sum =
             Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees: 0, reversed: 0, lost: 0 };

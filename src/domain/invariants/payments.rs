@@ -34,7 +34,9 @@ fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
 
 fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {
     let lost = if after.reversals.is_empty() && after.failures.is_empty() { after.lost } else { before.lost };
-    let (reversals, disputes, failures) = (before.reversals.clone(), before.disputes.clone(), before.failures.clone());
+    let reversals = before.reversals.clone();
+    let disputes = before.disputes.clone();
+    let failures = before.failures.clone();
     *before == Payment { reversals, lost, disputes, failures, paid_links: before.paid_links.clone(), ..after.clone() }
 }
 

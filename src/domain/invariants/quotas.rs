@@ -23,7 +23,8 @@ pub(super) fn find_wrong_quotas<T: Tables>(tables: &T, found: &mut Findings) -> 
         Ok::<_, T::Error>(Some((holder, stamps)))
     };
     for quota in tables.quotas_by_holder() {
-        let (quota, mut counted) = (quota?, 0);
+        let quota = quota?;
+        let mut counted = 0;
         while let Some((holder, stamps)) = take(Some(&quota.holder))? {
             if holder == quota.holder {
                 counted = stamps;

@@ -161,7 +161,9 @@ pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> R
         Some(after) if after.payout.revisions > before.payout.revisions && after.total() >= before.total() => return Ok(()),
         Some(_) if before.settled.is_some() => "changed after it was settled",
         Some(after) if after.total() == before.total() && after.returned >= before.returned => {
-            let (amount, returned, payout) = (before.amount, before.returned, before.payout.clone());
+            let amount = before.amount;
+            let returned = before.returned;
+            let payout = before.payout.clone();
             if *before == (Refund { settled: None, amount, returned, payout, ..after.clone() }) {
                 return Ok(());
             }
@@ -230,7 +232,8 @@ mod tests {
         assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 20), policy(2, 21)])), []);
         assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(2, 21)])), [misplaced(2)]);
         assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 21), policy(2, 20)])), [misplaced(2)]);
-        let (set, rewritten) = (policy(1, 20), policy(1, 21));
+        let set = policy(1, 20);
+        let rewritten = policy(1, 21);
         assert_eq!((policy_never_changed(None, Some(&set)), policy_never_changed(Some(&set), Some(&set))), (Ok(()), Ok(())));
         assert_eq!(policy_never_changed(Some(&set), Some(&rewritten)), Err(misplaced(1)));
         assert_eq!(policy_never_changed(Some(&set), None), Err(misplaced(1)));

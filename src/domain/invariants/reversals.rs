@@ -64,7 +64,8 @@ fn revocation_conflict(order: &Order, issuing: Option<&Payment>, correction: Opt
     if order.issue().is_none() {
         return order.revoked.map(|_| "has revoked stamps, but was never issued");
     }
-    let (quantity, revoked) = (u128::from(order.quantity.get()), u128::from(order.revoked_stamps()));
+    let quantity = u128::from(order.quantity.get());
+    let revoked = u128::from(order.revoked_stamps());
     let unused = quantity.saturating_sub(order.stamped().into());
     let face_value = (idr(order.amount) / quantity).max(1);
     if let Some(correction) = correction {

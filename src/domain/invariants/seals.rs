@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn each_fault_of_a_record_is_detected() {
-        let (count, order) = ("are none, or more than is allowed", "are out of order, or older than the stamping");
+        let count = "are none, or more than is allowed";
+        let order = "are out of order, or older than the stamping";
         for (seals, conflict) in [
             (first_files(8), None),
             (first_files(9), Some(count)),
@@ -111,7 +112,8 @@ mod tests {
     #[test]
     fn restored_ledger_has_a_higher_limit() {
         for (count, violations) in [(32, 0), (33, 1)] {
-            let (mut ledger, mut found) = (clean(), Findings::new(usize::MAX));
+            let mut ledger = clean();
+            let mut found = Findings::new(usize::MAX);
             ledger.absorb(Change::Seals(first_files(count)));
             let Ok(()) = find_wrong_seals(&ledger, true, &mut found);
             assert_eq!(found.all().len(), violations, "{count} files");
@@ -120,7 +122,9 @@ mod tests {
 
     #[test]
     fn lost_or_rewritten_seal_is_detected() {
-        let (one, two, other) = (first_files(1), first_files(2), seals(STAMPED, [(7, 20), (1, 21)]));
+        let one = first_files(1);
+        let two = first_files(2);
+        let other = seals(STAMPED, [(7, 20), (1, 21)]);
         for (before, after) in [(None, None), (None, Some(&one)), (Some(&one), Some(&one)), (Some(&one), Some(&two))] {
             assert_eq!(seals_only_grew(before, after), Ok(()));
         }

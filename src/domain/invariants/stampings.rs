@@ -177,7 +177,8 @@ mod tests {
                 recovery: StampingRecovery { origin, ..StampingRecovery::default() },
                 ..first
             };
-            let (mut ledger, mut found) = (clean(), Findings::new(usize::MAX));
+            let mut ledger = clean();
+            let mut found = Findings::new(usize::MAX);
             ledger.damage_order(ISSUED, |order| order.account = AccountId::new(account).expect("valid"));
             ledger.absorb_all([first, later].map(Change::Stamping));
             let Ok(()) = find_reused_references(&ledger, &mut found);
@@ -202,7 +203,8 @@ mod tests {
 
     #[test]
     fn lost_or_rewritten_stamping_is_detected() {
-        let (there, other) = (stamping(), Stamping { number: StampNumber::new(1).expect("valid"), ..stamping() });
+        let there = stamping();
+        let other = Stamping { number: StampNumber::new(1).expect("valid"), ..stamping() };
         for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
             assert_eq!(stamping_never_changed(before, after), Ok(()));
         }

@@ -78,7 +78,8 @@ impl<T: Tables> Sweep<'_, T> {
         order: Option<&Order>,
         payments: &mut ByOrder<'_, WithRefund, T::Error>,
     ) -> Result<Option<WithRefund>, T::Error> {
-        let (mut issuing, mut last_applied) = (None, None);
+        let mut issuing = None;
+        let mut last_applied = None;
         while let Some((payment, refund)) = payments.take(id)? {
             self.money.add_payment(&payment);
             self.counted.add_payment(&payment);
@@ -122,7 +123,8 @@ impl<T: Tables> Sweep<'_, T> {
             // Only in a broken ledger: the payment is missing, or is for another order.
             (Some(issue), None) => (self.tables.view().payment(&issue.paid_by)?, self.tables.view().refund(&issue.paid_by)?),
         };
-        let (payment, series) = (payment.as_ref(), self.series.get(&order.series));
+        let payment = payment.as_ref();
+        let series = self.series.get(&order.series);
         self.stock.add_order(order, series);
         self.counted.add_order(order);
         self.money.add_order(order, payment, refund.as_ref());

@@ -57,7 +57,8 @@ mod tests {
         let ledger = clean();
         let body = ledger.peek_order(AWAITING).expect("in the fixture");
         let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();
-        let (place, at) = (Place { log_index: 90, offset: 0 }, LedgerTime(9_000));
+        let place = Place { log_index: 90, offset: 0 };
+        let at = LedgerTime(9_000);
         let OrderState::Issued { issue, .. } = issued.clone() else { panic!("issued in the fixture") };
         let states = [
             OrderState::AwaitingPayment,
@@ -89,7 +90,8 @@ mod tests {
     #[test]
     fn lost_rewritten_or_initially_issued_order_is_detected() {
         let ledger = clean();
-        let (awaiting, issued) = (ledger.peek_order(AWAITING), ledger.peek_order(ISSUED));
+        let awaiting = ledger.peek_order(AWAITING);
+        let issued = ledger.peek_order(ISSUED);
         assert!(!strayed(None, awaiting) && !strayed(None, None));
         assert!(strayed(awaiting, None));
         assert!(strayed(None, issued));

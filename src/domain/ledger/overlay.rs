@@ -327,7 +327,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         let known = self.tables.search_from.borrow().get(account).copied().filter(|_| after.is_none());
         let mut next = known.map_or_else(|| self.base.next_unused(account, after), |id| self.order(id))?;
         while let Some(listed) = next {
-            let (id, place) = (listed.id, issued(&listed));
+            let id = listed.id;
+            let place = issued(&listed);
             if after.is_none() {
                 self.tables.search_from.borrow_mut().insert(account.clone(), id);
             }

@@ -48,7 +48,8 @@ impl CorrectionReason {
         if text.chars().any(changes_layout) {
             return Err(InvalidValue::Characters { allowed: "printable characters on one line" });
         }
-        let (max, got) = (limits::CORRECTION_REASON_BYTES_MAX, text.trim_matches(' ').len());
+        let max = limits::CORRECTION_REASON_BYTES_MAX;
+        let got = text.trim_matches(' ').len();
         if got == 0 || got > max {
             return Err(InvalidValue::Length { min: 1, max, got });
         }

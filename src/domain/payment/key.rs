@@ -57,7 +57,8 @@ mod tests {
 
     #[test]
     fn key_leads_back_to_its_attempt() {
-        let (payment, other) = (name("gateway-a", "p_1"), name("gateway-a", "p_2"));
+        let payment = name("gateway-a", "p_1");
+        let other = name("gateway-a", "p_2");
         let key = refund_key(&payment, u32::MAX);
         assert!(key.as_str().len() <= 46);
         assert_eq!((attempt_of_key(&payment, key.as_str()), attempt_of_key(&other, key.as_str())), (Some(u32::MAX), None));

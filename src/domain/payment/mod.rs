@@ -129,7 +129,8 @@ impl PaymentDetails {
     /// The first field that breaks its limit, by its name in the request.
     pub fn check(&self, amount: Rupiah) -> Result<(), (&'static str, InvalidValue)> {
         checked_range(self.fee.as_idr().into(), 0, amount.as_idr().saturating_sub(1)).map_err(|limit| ("fee_idr", limit))?;
-        let (count, max) = (self.other_ids.len() as i128, limits::PAYMENT_OTHER_IDS_MAX as u64);
+        let count = self.other_ids.len() as i128;
+        let max = limits::PAYMENT_OTHER_IDS_MAX as u64;
         checked_range(count, 0, max).map(drop).map_err(|limit| ("other_ids", limit))
     }
 }

@@ -35,7 +35,8 @@ impl Refund {
         due: Place,
         due_at: LedgerTime,
     ) -> Self {
-        let (order, payment) = (payment.order, payment.name.clone());
+        let order = payment.order;
+        let payment = payment.name.clone();
         Self { payment, order, amount, reason, due, due_at, settled: None, returned: Rupiah::ZERO, payout: Payout::default() }
     }
 
@@ -52,7 +53,8 @@ impl Refund {
 
     /// Records a payout of less than is due.
     pub(in crate::domain) fn settle_part(&mut self, part: PaidPart) {
-        (self.amount, self.returned) = (self.amount.minus(part.amount), self.returned.plus(part.amount));
+        self.amount = self.amount.minus(part.amount);
+        self.returned = self.returned.plus(part.amount);
         self.payout.parts.push(part);
         self.payout.revisions += 1;
     }
@@ -62,7 +64,9 @@ impl Refund {
         if self.settled.take().is_some() {
             self.due = place;
         }
-        (self.amount, self.returned, self.payout.parts) = (amount, returned, parts);
+        self.amount = amount;
+        self.returned = returned;
+        self.payout.parts = parts;
         self.payout.revisions += 1;
     }
 

@@ -126,7 +126,8 @@ impl RefundContext {
     }
 
     fn next_payer(&self, refund: &Refund, payment: &Payment) -> (Payer, Option<Obstacle>) {
-        let (policy, stored) = (&self.payouts.policy, refund.payout.obstacle);
+        let policy = &self.payouts.policy;
+        let stored = refund.payout.obstacle;
         // No portal knows the buyer of an unknown order.
         let has_order = refund.reason != RefundReason::OrderUnknown;
         if let Some(hold) = self.hold(payment) {

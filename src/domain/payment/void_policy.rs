@@ -39,7 +39,8 @@ impl PolicyTerms {
         let named = |field| move |limit| InvalidPolicy { field, limit };
         checked_range(version.into(), 1, u32::MAX.into()).map_err(named("version"))?;
         let void_refund_percent = Percent::new(void_refund_percent).map_err(named("void_refund_percent"))?;
-        let (min, max) = (limits::VOID_WINDOW_MS_MIN, limits::VOID_WINDOW_MS_MAX);
+        let min = limits::VOID_WINDOW_MS_MIN;
+        let max = limits::VOID_WINDOW_MS_MAX;
         let void_window_ms = checked_range(void_window_ms.into(), min, max).map_err(named("void_window_ms"))?;
         Ok(Self { version, void_refund_percent, void_window_ms })
     }

@@ -28,7 +28,8 @@ mod tests {
     use crate::domain::{Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, RefundReason, Rupiah, Settlement};
 
     fn paid_after(wait_ms: u64) -> Refund {
-        let (place, reference) = (Place { log_index: 1, offset: 0 }, crate::domain::SettlementReference::new("t").unwrap());
+        let place = Place { log_index: 1, offset: 0 };
+        let reference = crate::domain::SettlementReference::new("t").unwrap();
         Refund {
             payment: PaymentName { gateway: Gateway::new("bank").unwrap(), payment_id: PaymentId::new("p").unwrap() },
             order: OrderId::from_bytes([1; 16]),

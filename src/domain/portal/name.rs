@@ -75,7 +75,8 @@ mod tests {
     #[test]
     fn name_has_the_limits_of_a_caller_name() {
         for text in ["shop", "a-1", &"a".repeat(32), "", "Shop", "a.b", "a_b", "é", "a\0", &"a".repeat(33)] {
-            let (name, like) = (PortalName::new(text), Gateway::new(text));
+            let name = PortalName::new(text);
+            let like = Gateway::new(text);
             assert_eq!(name.map(|name| name.to_string()), like.map(|like| like.to_string()), "{text:?}");
         }
         assert_eq!(PortalName::new("_none"), Ok(PortalName::NONE));

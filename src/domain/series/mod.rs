@@ -239,7 +239,8 @@ impl SeriesTerms {
         let numbers_left = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
         within("capacity", capacity.into(), 1, numbers_left)?;
         let face_value = within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;
-        let (min, max) = (limits::PAYMENT_WINDOW_MS_MIN, limits::PAYMENT_WINDOW_MS_MAX);
+        let min = limits::PAYMENT_WINDOW_MS_MIN;
+        let max = limits::PAYMENT_WINDOW_MS_MAX;
         let payment_window_ms = within("payment_window_ms", payment_window_ms.into(), min, max)?;
         let face_value = Rupiah::from_idr(face_value);
         Ok(Self { code, first_number, capacity, face_value, payment_window_ms, key_check, floor: None })

@@ -63,7 +63,8 @@ fn check(archive: &ZipArchive<impl Read + Seek>, packed_bytes: u64) -> Result<()
     if archive.len() > WORKBOOK_PARTS_MAX {
         return Err(format!("it has more than {WORKBOOK_PARTS_MAX} parts: save its sheet as CSV"));
     }
-    let (mut unpacked_bytes, mut is_workbook) = (0_u64, false);
+    let mut unpacked_bytes = 0_u64;
+    let mut is_workbook = false;
     for (index, name) in archive.file_names_raw().enumerate() {
         let name = String::from_utf8_lossy(name).to_ascii_lowercase();
         let bytes = archive.by_index_data(index).map_err(|_| DAMAGED)?.size();

@@ -65,7 +65,8 @@ impl Delimited {
     fn after_header(text: Box<dyn Read>, separator: u8, search: &mut Search) -> Option<(Self, Row, Header)> {
         let lines = Lines { bytes: BufReader::new(text).bytes(), previous: b'\n', owes_newline: false, row_bytes: 0 };
         let reader = ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(lines);
-        let (mut file, mut row) = (Self { reader, separator }, Row::default());
+        let mut file = Self { reader, separator };
+        let mut row = Row::default();
         loop {
             file.read(&mut row).ok().filter(|is_read| *is_read)?;
             if let Some(header) = search.header(&row) {
@@ -76,7 +77,8 @@ impl Delimited {
 
     /// Replaces `row` by the one after it. Returns false at the end.
     pub(super) fn read(&mut self, row: &mut Row) -> Result<bool, String> {
-        (row.number, self.reader.get_mut().row_bytes) = (row.number + 1, 0);
+        row.number = row.number + 1;
+        self.reader.get_mut().row_bytes = 0;
         self.reader.read_byte_record(&mut row.cells).map_err(|error| format!("row {} cannot be read: {error}", row.number))
     }
 

@@ -19,7 +19,8 @@ pub(crate) fn saved(bytes: &[u8]) -> NamedTempFile {
 /// Enters CSV as a spreadsheet takes it: numbers, `2026-10-05 10:14:51` and `=formula=result` lose
 /// their text form, unless they begin with an apostrophe.
 pub(crate) fn sheet(csv: &str) -> Worksheet {
-    let (date, rupiah) = (Format::new().set_num_format("dd/mm/yyyy hh:mm"), Format::new().set_num_format("[$Rp-421]#,##0.00"));
+    let date = Format::new().set_num_format("dd/mm/yyyy hh:mm");
+    let rupiah = Format::new().set_num_format("[$Rp-421]#,##0.00");
     let mut sheet = Worksheet::new();
     for (row, line) in (0..).zip(csv.lines()) {
         let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(line.as_bytes());
@@ -86,7 +87,8 @@ pub(crate) fn edited(workbook: &[u8], part: &str, from: &str, to: &str) -> Vec<u
 /// Returns fuzz inputs for a table: its CSV, its workbook, and the workbook's parts. A mutated
 /// archive fails its checksums, so only the last form reaches the cells.
 pub(crate) fn fuzz_seeds(csv: &str) -> [Vec<u8>; 3] {
-    let (workbook, mut joined) = (xlsx(csv), Vec::new());
+    let workbook = xlsx(csv);
+    let mut joined = Vec::new();
     let parts = unpack(&workbook);
     for name in FUZZED_PARTS {
         joined.push(0);

@@ -158,7 +158,9 @@ impl Table {
 
     /// Refuses a cell that holds a whole row.
     fn check_split(&self) -> Result<(), String> {
-        let (row, cells, width) = (self.location(), &self.current.cells, self.header.0.len());
+        let row = self.location();
+        let cells = &self.current.cells;
+        let width = self.header.0.len();
         let parts = |cell: &[u8], separator: u8| cell.split(|byte| *byte == separator).count();
         let own = match &self.rows {
             Rows::Delimited(file) => Some(file.separator),

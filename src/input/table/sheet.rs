@@ -50,7 +50,8 @@ impl Sheets {
     /// Opens the first sheet that has the header, and reads up to that row.
     pub(super) fn open(file: File, search: &mut Search, notify: Notify) -> Result<(Self, Row, Header), String> {
         let file = archive::open(file)?;
-        let (file_bytes, bytes_read) = (file.bytes, file.bytes_read.clone());
+        let file_bytes = file.bytes;
+        let bytes_read = file.bytes_read.clone();
         let mut workbook = Xlsx::new(file).map_err(|_| DAMAGED)?;
         let before_search = bytes_read.get();
         let mut ahead = choose(&mut workbook, search, notify)?;
@@ -75,7 +76,8 @@ impl Sheets {
             return Ok(None);
         };
         let (open, row, header) = open_sheet(done.into_owner().into_inner(), &name, search)?;
-        (self.open, self.position) = (Some(open), Some(position));
+        self.open = Some(open);
+        self.position = Some(position);
         Ok(Some((row, header)))
     }
 
@@ -98,7 +100,10 @@ fn choose(workbook: &mut Xlsx<Counted>, search: &mut Search, notify: Notify) -> 
     if sheets.len() > WORKBOOK_SHEETS_MAX {
         return Err(format!("it has more than {WORKBOOK_SHEETS_MAX} sheets: save one as CSV"));
     }
-    let (mut chosen, mut others, mut empty, mut hidden) = (VecDeque::new(), Vec::new(), None, None);
+    let mut chosen = VecDeque::new();
+    let mut others = Vec::new();
+    let mut empty = None;
+    let mut hidden = None;
     for (position, sheet) in (1..).zip(sheets).filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet) {
         let mut cells = Cells::open(workbook, &sheet.name).map_err(|_| DAMAGED)?;
         let is_blank = cells.ahead.is_none();
@@ -156,7 +161,8 @@ impl<'a> Cells<'a> {
 
     /// Reads up to the header. It gives up after as many bytes as in a CSV file.
     fn header(&mut self, search: &mut Search) -> Result<Option<(Row, Header)>, String> {
-        let (mut row, mut bytes) = (Row::default(), 0);
+        let mut row = Row::default();
+        let mut bytes = 0;
         while bytes <= TABLE_ROW_BYTES_MAX && self.read(&mut row, usize::MAX)? {
             if let Some(header) = search.header(&row) {
                 return Ok(Some((row, header)));
@@ -204,7 +210,8 @@ fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
         DataRef::DateTimeIso(text) => return (text.into(), Some(Mark::Date)),
         DataRef::DateTime(time) => {
             let (year, month, day, hour, minute, second, ms) = time.to_ymd_hms_milli();
-            let (date, clock) = (format!("{year}-{month:02}-{day:02}"), format!("{hour:02}:{minute:02}:{second:02}.{ms:03}"));
+            let date = format!("{year}-{month:02}-{day:02}");
+            let clock = format!("{hour:02}:{minute:02}:{second:02}.{ms:03}");
             // The whole part of the number is the date, and its fraction the time of day.
             let text = match time.as_f64() {
                 ..1.0 => clock,

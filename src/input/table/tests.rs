@@ -21,7 +21,8 @@ fn read(bytes: &[u8]) -> Result<Vec<(u64, String)>, String> {
 
 fn read_mapped(bytes: &[u8], mappings: &[&str]) -> Result<Vec<(Location, String)>, String> {
     let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text)).collect::<Result<_, _>>()?;
-    let (mut table, mut rows) = (Table::open(saved(bytes).path(), LAYOUT, &mappings, |_| {})?, Vec::new());
+    let mut table = Table::open(saved(bytes).path(), LAYOUT, &mappings, |_| {})?;
+    let mut rows = Vec::new();
     while table.next()? {
         rows.push((table.location(), table.text(VALUE)?.to_owned()));
     }
@@ -101,7 +102,8 @@ fn rows_have_the_numbers_that_a_spreadsheet_shows() {
 
 #[test]
 fn every_sheet_with_the_header_is_read() {
-    let (table, summary) = (|| sheet("Id,Value\na,1"), || sheet("Summary\nTotal,1"));
+    let table = || sheet("Id,Value\na,1");
+    let summary = || sheet("Summary\nTotal,1");
     let mut chart = Chart::new(ChartType::Bar);
     chart.add_series().set_values(("Sheet2", 1, 1, 1, 1));
     let mut picture = Worksheet::new_chartsheet();
@@ -208,7 +210,8 @@ fn long_row_late_header_and_deep_nesting_are_refused() {
 fn progress_follows_the_rows_to_the_size_of_the_file() {
     let rows: String = (0..10_000_u64).map(|row| format!("{row},{}\n", row.pow(3))).collect();
     let bytes = pack(&unpack(&workbook([sheet("Summary"), sheet(&format!("Id,Value\n{rows}"))])), Deflated);
-    let (mut table, mut progress) = (Table::open(saved(&bytes).path(), LAYOUT, &[], |_| {}).unwrap(), Vec::new());
+    let mut table = Table::open(saved(&bytes).path(), LAYOUT, &[], |_| {}).unwrap();
+    let mut progress = Vec::new();
     while table.next().unwrap() {
         progress.push(table.bytes_read() * 100 / bytes.len() as u64);
     }

@@ -162,7 +162,8 @@ mod tests {
 
     fn line(index: u64) -> (String, AuditHash) {
         let position = LogPosition { term: 1, index };
-        let (previous, ledger_time) = (AuditHash([3; 32]), LedgerTime(5));
+        let previous = AuditHash([3; 32]);
+        let ledger_time = LedgerTime(5);
         let record = encode_audit_record(&AuditRecord { position, previous, ledger_time, body: AuditBody::Blank });
         (render_line(&record).expect("an audit record"), AuditHash::of(&record))
     }
@@ -179,7 +180,8 @@ mod tests {
 
     #[test]
     fn resumes_after_last_complete_line() {
-        let ((one, _), (two, head)) = (line(0), line(1));
+        let (one, _) = line(0);
+        let (two, head) = line(1);
         for cut_off in ["", "{\"commands\":[", "{", "{\"commands\":[\r\n", "{\"comm\0\0", "\0\0"] {
             let whole = format!("{one}\n{two}\n");
             let ResumePoint::At { position, head: found, end, lacks_line_break: false } = resumed(&format!("{whole}{cut_off}"))

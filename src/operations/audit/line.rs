@@ -111,7 +111,8 @@ fn access_fields(change: &AccessChange) -> Value {
             "valid_from_until_ms": revoked.valid_from_until.0,
         }),
         AccessChange::NodeKey(change) => {
-            let (public_key, expires_at) = (hex::encode(change.public_key), change.expires_at.0);
+            let public_key = hex::encode(change.public_key);
+            let expires_at = change.expires_at.0;
             match change.presented_by {
                 Some(node) => {
                     json!({ "command": "RECORD_NODE_KEY", "node_id": node, "public_key": public_key, "expires_at_ms": expires_at })

@@ -14,7 +14,8 @@ pub(super) fn command(command: &PortalCommand) -> Value {
         }),
         PortalCommand::ChangeEndpoint { portal, version, change, .. } => {
             let mut fields = endpoint_change(change);
-            (fields["portal"], fields["version"]) = (json!(portal.as_str()), json!(version));
+            fields["portal"] = json!(portal.as_str());
+            fields["version"] = json!(version);
             fields
         }
         PortalCommand::RecordDeliveries { portal, revision, report: DeliveryReport { cursor, failures, problem } } => {

@@ -94,7 +94,9 @@ pub(super) fn says_the_same(saved: &[u8], rendered: &str) -> bool {
 
 /// Counts the colons outside strings.
 fn count_members(json: &[u8]) -> usize {
-    let (mut bytes, mut is_in_string, mut members) = (json.iter(), false, 0);
+    let mut bytes = json.iter();
+    let mut is_in_string = false;
+    let mut members = 0;
     while let Some(byte) = bytes.next() {
         match byte {
             b'\\' => drop(bytes.next()),

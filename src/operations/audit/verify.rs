@@ -84,7 +84,8 @@ fn read_lines(
 ) -> Result<Verified, Failure> {
     let mut chain = Chain::from_anywhere();
     let mut verified: Option<Verified> = None;
-    let (mut lines, mut shown) = (Entries::new(file), 0);
+    let mut lines = Entries::new(file);
+    let mut shown = 0;
     while let Some(Entry { line: number, text: line, end }) = lines.next() {
         let at_line = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
         let line = line.map_err(|error| at_line(&error))?;
@@ -126,7 +127,9 @@ fn read_lines(
         };
         now.entries += 1;
         now.commands += fed.body.commands().len() as u64;
-        (now.last_line, now.last_index, now.head) = (number, position.index, AuditHash::of(&record));
+        now.last_line = number;
+        now.last_index = position.index;
+        now.head = AuditHash::of(&record);
         if known_head == Some(now.head) {
             now.known_index = Some(now.last_index);
         }
@@ -161,7 +164,8 @@ pub(crate) fn conclusion(verified: &Verified, has_known_head: bool, chain_only: 
 
 fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<(), String> {
     if has_known_head && verified.known_index.is_none() {
-        let (first, last) = (verified.first_index, verified.last_index);
+        let first = verified.first_index;
+        let last = verified.last_index;
         return Err(format!(
             "none of the file's entries, {first} to {last}, matches --known-head: the file is truncated, starts after that \
              entry, or has a different history"
@@ -193,9 +197,11 @@ mod tests {
 
     /// Builds a history of four entries.
     fn history() -> Vec<Vec<u8>> {
-        let (mut meta, mut ledger) = (LedgerMeta::default(), MemoryLedger::default());
+        let mut meta = LedgerMeta::default();
+        let mut ledger = MemoryLedger::default();
         let terms = |code| {
-            let (code, first) = (SeriesCode::new(code).expect("valid"), StampNumber::new(1).expect("valid"));
+            let code = SeriesCode::new(code).expect("valid");
+            let first = StampNumber::new(1).expect("valid");
             SeriesTerms::new(code, first, 10, 10_000, 1_000, [7; 8]).expect("valid")
         };
         let commands = [None, Some("A24"), Some("B24"), Some("A24")];
@@ -269,13 +275,15 @@ mod tests {
 
     #[test]
     fn known_head_must_be_an_entry_of_the_file() {
-        let (all, names) = (lines(), history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>());
+        let all = lines();
+        let names = history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>();
         let known_index = |lines: &[String], known| {
             let verified =
                 verify(lines.join("\n").as_bytes(), Some(known), &mut Verifier::in_memory(), drop).expect("a good chain");
             check_result(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
         };
-        let (begins_later, ends_earlier) = (&all[2..], &all[..3]);
+        let begins_later = &all[2..];
+        let ends_earlier = &all[..3];
         assert_eq!(known_index(&all, names[1]), Some(1));
         assert_eq!(known_index(begins_later, names[2]), Some(2));
         // The first record's `previous` hash proves nothing: it can be copied into any file.
@@ -333,7 +341,8 @@ mod tests {
             assert_eq!((verified.entries, verified.head), (4, AuditHash::of(&history()[3])));
             for (from, to) in [("\"B24\"", "\"C24\""), ("\"B24\"", "\"C24\",\"series\":\"B24\"")] {
                 let edited: Vec<_> = saved.iter().map(|line| line.replace(from, to)).collect();
-                let (before, entry) = (edited[..2].join("\n"), &edited[2]);
+                let before = edited[..2].join("\n");
+                let entry = &edited[2];
                 let line = before.split('\n').count() + 1 + usize::from(entry.starts_with('\n'));
                 assert_eq!(error_message(&edited), format!("line {line} was edited: it does not match its own record"));
             }

@@ -82,7 +82,8 @@ impl Segment {
         let (name, key_set) = encryption::split_suffix(name);
         let (first, rest) = name.split_once('-')?;
         let (last, hash) = rest.split_once('-').filter(|(_, hash)| is_hash(hash))?;
-        let (hash, key_set) = (hash.to_owned(), key_set.map(str::to_owned));
+        let hash = hash.to_owned();
+        let key_set = key_set.map(str::to_owned);
         Some(Self { first_index: first.parse().ok()?, last_index: last.parse().ok()?, hash, key_set, size_bytes })
     }
 
@@ -102,7 +103,8 @@ impl Segment {
         let positions = positions.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot archive this node's {error}"), "run `stampede check invariants` on it")
         })?;
-        let (first_index, last_index) = (positions[0].index, positions[positions.len() - 1].index);
+        let first_index = positions[0].index;
+        let last_index = positions[positions.len() - 1].index;
         let mut content = Content { version: VERSION, cluster_id: cluster_id.to_owned(), records, ..Content::default() };
         if let Some(mut encryption) = recipients.encrypt() {
             let hashes = hashes_of(&content.records).into_iter().flatten().map(|hash| hash.0.to_vec()).collect();
@@ -110,7 +112,8 @@ impl Segment {
             content = Content { version: ENCRYPTED_VERSION, records: Vec::new(), hashes, encrypted, ..content };
         }
         let bytes = content.encode_to_vec();
-        let (hash, size_bytes) = (hash_of(&bytes), bytes.len() as u64);
+        let hash = hash_of(&bytes);
+        let size_bytes = bytes.len() as u64;
         let segment = Self { first_index, last_index, hash, key_set: recipients.key_set(), size_bytes };
         target.put(&segment.key(), bytes).await?;
         Ok(segment)
@@ -213,7 +216,8 @@ pub fn reach(segments: &[Segment], log_index: u64) -> u64 {
 /// Returns the log indexes above `after`, up to `through`, that `segments` lack. They must be
 /// ordered by their first index.
 pub(crate) fn gaps<'a>(segments: impl IntoIterator<Item = &'a Segment>, after: u64, through: u64) -> Vec<RangeInclusive<u64>> {
-    let (mut gaps, mut end) = (Vec::new(), after);
+    let mut gaps = Vec::new();
+    let mut end = after;
     for segment in segments.into_iter().take_while(|segment| segment.first_index <= through) {
         if segment.first_index.saturating_sub(1) > end {
             gaps.push(end + 1..=segment.first_index - 1);
@@ -241,9 +245,11 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// The target cannot be read.
     pub async fn after(target: &'a Target, backup: &'a Backup) -> Result<Self, Failure> {
-        let (segments, state) = (segments(target).await?, &backup.manifest.state);
+        let segments = segments(target).await?;
+        let state = &backup.manifest.state;
         let last_index = segments.iter().map(|segment| segment.last_index).fold(state.log_index, u64::max);
-        let (chain, next_index) = (chain_after(state)?, state.log_index + 1);
+        let chain = chain_after(state)?;
+        let next_index = state.log_index + 1;
         Ok(Self { target, backup, segments: segments.into(), chain, next_index, last_index })
     }
 
@@ -257,7 +263,8 @@ impl<'a> Reader<'a> {
             self.segments.pop_front();
         }
         let Some(first) = self.segments.front() else { return Ok(None) };
-        let (last, id) = (first.first_index.saturating_sub(1), &self.backup.id);
+        let last = first.first_index.saturating_sub(1);
+        let id = &self.backup.id;
         let mut failure = broken(format!("the audit archive lacks records {next} to {last}, which follow backup {id}"));
         for segment in self.segments.iter().take_while(|it| it.first_index <= next).filter(|it| it.last_index >= next) {
             match segment.read(self.target, &self.backup.manifest.cluster_id).await {

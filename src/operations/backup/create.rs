@@ -80,7 +80,8 @@ pub(crate) async fn create_with(
     let is_stored = |file: &LedgerFile| stored.has(&backup, file) && !damaged.contains(&backup.file_key(file));
     let is_wanted = |file: &&LedgerFile| (options.is_full || !is_stored(file)) && hashes.insert(file.blake3.clone());
     let wanted: Vec<&LedgerFile> = manifest.files.iter().filter(is_wanted).collect();
-    let (files_sent, bytes_sent) = (wanted.len(), wanted.iter().map(|file| file.size_bytes).sum());
+    let files_sent = wanted.len();
+    let bytes_sent = wanted.iter().map(|file| file.size_bytes).sum();
     observer.begin("sending", Amount::Bytes(bytes_sent));
     let mut upload = Upload { target, recipients, read, marker, throttle: Throttle::new(options.bytes_per_second), observer };
     for file in wanted {
@@ -121,7 +122,8 @@ impl<R: AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>> Upload<'_, R> {
     }
 
     async fn copy(&mut self, file: &LedgerFile, key: &str, writer: &mut BufWriter) -> Result<(), Failure> {
-        let (mut hasher, mut encoder) = (blake3::Hasher::new(), Encoder::new(key, self.recipients));
+        let mut hasher = blake3::Hasher::new();
+        let mut encoder = Encoder::new(key, self.recipients);
         let mut offset = 0;
         while offset < file.size_bytes {
             let length = self.throttle.step_bytes(BACKUP_READS_PER_SECOND, BACKUP_READ_BYTES_MAX).min(file.size_bytes - offset);
@@ -182,7 +184,8 @@ mod tests {
     async fn large_file_is_stored_only_if_it_matches_its_hash() {
         let folder = tempfile::tempdir().unwrap();
         let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
-        let ((content, header), plain) = (large_file(), Recipients::default());
+        let (content, header) = large_file();
+        let plain = Recipients::default();
 
         let mut flipped = content.clone();
         flipped[7] ^= 1;
@@ -197,7 +200,8 @@ mod tests {
 
     #[tokio::test]
     async fn large_file_is_encrypted_in_parts_and_read_back() {
-        let (folder, (content, header)) = (tempfile::tempdir().unwrap(), large_file());
+        let folder = tempfile::tempdir().unwrap();
+        let (content, header) = large_file();
         let identity = folder.path().join("identity");
         let recipients = Recipients::parse(&[encryption::generate(&identity, false).unwrap()]).unwrap();
         let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();

@@ -122,7 +122,8 @@ pub(super) async fn fetch(
     let Some(mut encrypted) = encrypted else { return Ok(()) };
     encrypted.rewind().map_err(on_disk)?;
     let mut plain = target.identities().decrypt(&format!("backup {}", backup.id), BufReader::new(encrypted))?;
-    let (mut hasher, mut buffer) = (blake3::Hasher::new(), vec![0; BACKUP_PART_BYTES]);
+    let mut hasher = blake3::Hasher::new();
+    let mut buffer = vec![0; BACKUP_PART_BYTES];
     loop {
         let length = plain.read(&mut buffer).map_err(|error| match error.raw_os_error() {
             Some(_) => on_disk(error),

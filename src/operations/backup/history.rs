@@ -78,7 +78,8 @@ impl Known {
         newest_first.sort_by_key(|segment| Reverse(segment.last_index));
         // A segment stands for one that it continues, unless it is unreadable.
         let mut starts: BTreeSet<u64> = segments.iter().map(|segment| segment.first_index).collect();
-        let (mut archived_index, mut reads) = (None, 0);
+        let mut archived_index = None;
+        let mut reads = 0;
         for segment in newest_first {
             if starts.remove(&segment.last_index.saturating_add(1)) || reads == BACKUP_HISTORY_POINTS_MAX {
                 continue;

@@ -168,7 +168,8 @@ impl Backup {
         };
         let taken_at = UNIX_EPOCH + Duration::from_millis(manifest.taken_at_ms).min(YEAR_9999_END);
         let time = humantime::format_rfc3339_seconds(taken_at).to_string().replace(['-', ':'], "");
-        let (bytes, key_set) = (manifest.encode(recipients), recipients.key_set().map(|key_set| key_set + "-"));
+        let bytes = manifest.encode(recipients);
+        let key_set = recipients.key_set().map(|key_set| key_set + "-");
         let id = format!("{time}-{}{}", key_set.unwrap_or_default(), &hash_of(&bytes)[..ID_HASH_DIGITS]);
         Ok((Self { id, manifest }, bytes))
     }

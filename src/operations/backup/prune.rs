@@ -82,14 +82,16 @@ pub(crate) async fn prune_with(
     };
     let older = &backups[..backups.len().saturating_sub(retention.last)];
     let mut removed: Vec<String> = older.iter().filter(|backup| !is_recent(backup)).map(|backup| backup.id.clone()).collect();
-    let (mut verified, mut contained) = (None, Vec::new());
+    let mut verified = None;
+    let mut contained = Vec::new();
     if !removed.is_empty() {
         let first_kept = backups.iter().find(|backup| !removed.contains(&backup.id));
         let through = first_kept.map_or(u64::MAX, |backup| backup.manifest.state.log_index);
         let (good, segments) = newest_good(target, &backups, &known, through, mode, observer).await?;
         // Newer backups that failed are kept too: they know more, and may yet be repaired.
         removed.retain(|id| backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id));
-        (verified, contained) = (Some(good), segments);
+        verified = Some(good);
+        contained = segments;
     }
     let mut pruned = Pruned { removed, verified, ..Pruned::default() };
     if mode.is_dry_run {
@@ -144,7 +146,8 @@ async fn contained_segments(
 ) -> Result<Vec<Segment>, Failure> {
     let through = through.min(backup.manifest.state.log_index);
     let old: Vec<&Segment> = known.segments.iter().filter(|segment| segment.last_index <= through).collect();
-    let (mut contained, mut unreadable) = (Vec::new(), Vec::new());
+    let mut contained = Vec::new();
+    let mut unreadable = Vec::new();
     for batch in old.chunks(BACKUP_SMALL_REQUESTS_MAX) {
         for (&segment, links) in batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await) {
             let ours = copy.ledger.audit_hash(segment.last_index).map_err(|error| refused(backup, error))?;

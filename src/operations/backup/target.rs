@@ -142,7 +142,8 @@ impl Target {
     /// Returns the objects of a folder, sorted by name. Hidden files and subfolders are left out,
     /// because file managers and file servers add them.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Object>, Failure> {
-        let (path, mut objects) = (Path::from(folder), Vec::new());
+        let path = Path::from(folder);
+        let mut objects = Vec::new();
         let mut listed = match self.location {
             // Only this call shows the pages of S3, but it descends into subfolders.
             Location::S3 { .. } => self.store.list(Some(&path)),

@@ -20,7 +20,8 @@ pub(crate) async fn ids(target: &Target) -> Result<BTreeSet<String>, Failure> {
 
 /// Returns the verified backups, oldest first.
 pub(crate) async fn backups(target: &Target) -> Result<Vec<Backup>, Failure> {
-    let (ids, entries) = (ids(target).await?, catalog::entries(target, &catalog::owner(target).await?).await?);
+    let ids = ids(target).await?;
+    let entries = catalog::entries(target, &catalog::owner(target).await?).await?;
     Ok(entries.into_iter().filter_map(|(_, backup)| backup.ok()).filter(|backup| ids.contains(&backup.id)).collect())
 }
 

@@ -215,14 +215,16 @@ fn check_ledger(backup: &Backup, dir: &Path) -> Result<OfflineLedger, Failure> {
     let summary = ledger.summary().map_err(unreadable)?;
     let stored = State::of(&summary.meta, summary.ledger_time);
     if stored != manifest.state {
-        let (at, promised) = (stored.log_index, manifest.state.log_index);
+        let at = stored.log_index;
+        let promised = manifest.state.log_index;
         let cause = format!("its files hold another state (log index {at}) than its manifest describes (log index {promised})");
         return Err(refused(backup, cause));
     }
     if !summary.key_checks.is_empty() && !summary.key_checks.iter().map(hex::encode).eq(manifest.key_checks()) {
         return Err(refused(backup, "its series were opened with another key than its manifest names"));
     }
-    let (promised, scanned) = (summary.meta.digest, ledger.digest().map_err(unreadable)?);
+    let promised = summary.meta.digest;
+    let scanned = ledger.digest().map_err(unreadable)?;
     if scanned != promised {
         return Err(refused(backup, format_args!("its records hash to {scanned}, but its digest is {promised}")));
     }

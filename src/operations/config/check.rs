@@ -79,7 +79,8 @@ fn check_members(config: &Config, problems: &mut Vec<String>) {
 
 fn check_gateways(config: &Config, problems: &mut Vec<String>) {
     let gateways = &config.gateways;
-    let (midtrans, xendit) = (gateways.midtrans_api(), gateways.xendit_api());
+    let midtrans = gateways.midtrans_api();
+    let xendit = gateways.xendit_api();
     check_api(config, &midtrans, problems);
     check_api(config, &xendit, problems);
     if !midtrans.is_set() && gateways.midtrans_polls_per_second > 0 {

@@ -123,7 +123,8 @@ impl Values {
         ] {
             let (value, origin) = self.by_key.entry(key).or_insert((Value::Duration(wanted), Origin::Profile(profile)));
             if Duration::from_value(value) < wanted {
-                let (wanted, name) = (humantime::format_duration(wanted), profile.name());
+                let wanted = humantime::format_duration(wanted);
+                let name = profile.name();
                 warnings.push(format!(
                     "{key} in {origin} is {}, which overrides the {wanted} of raft.profile {name}",
                     value.print()
@@ -151,7 +152,8 @@ impl Values {
 /// Returns the values that the sources set, and warnings.
 pub(super) fn merge(sources: &Sources) -> Result<(Values, Vec<String>), ConfigError> {
     let mut values = Values::default();
-    let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+    let mut problems = Vec::new();
+    let mut warnings = Vec::new();
     for path in &sources.files {
         read_file(path, &mut values, &mut problems);
     }

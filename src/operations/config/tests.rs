@@ -282,8 +282,10 @@ fn midtrans_status_address_must_be_loopback_unless_insecure() {
 
 #[test]
 fn xendit_api_needs_its_key_and_one_safe_way_to_reach_it() {
-    let (key, url) = ("xendit_api_key_file = 'key'", "xendit_api_url = 'https://xendit.example'");
-    let (proxy, remote) = ("xendit_api_address = '127.0.0.1:8443'", "xendit_api_address = '10.0.0.1:8443'");
+    let key = "xendit_api_key_file = 'key'";
+    let url = "xendit_api_url = 'https://xendit.example'";
+    let proxy = "xendit_api_address = '127.0.0.1:8443'";
+    let remote = "xendit_api_address = '10.0.0.1:8443'";
     let problems = |keys: &[&str]| problems_of(&format!("[gateways]\n{}", keys.join("\n"))).join("\n");
     assert_eq!([problems(&[key, url, "xendit_ca_file = 'ca'"]), problems(&[key, proxy])], ["", ""]);
     for (keys, problem) in [

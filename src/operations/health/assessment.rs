@@ -45,7 +45,9 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     let absent: Vec<u64> =
         voters.iter().copied().filter(|voter| answers.iter().all(|status| status.node_id != *voter)).collect();
     let silent = absent.len().min(asked - answers.len());
-    let (voters, lost, unasked) = (voters.len(), reasons.len() + silent, absent.len() - silent);
+    let voters = voters.len();
+    let lost = reasons.len() + silent;
+    let unasked = absent.len() - silent;
     if silent > 0 {
         let ids: Vec<String> = absent.iter().map(|id| format!("node {id}")).collect();
         let ids = ids.join(if unasked == 0 { ", " } else { " or " });
@@ -116,7 +118,8 @@ pub(crate) fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure
 /// The healthy voters other than `node` are not a majority.
 pub(crate) fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
     let voters = voters(all).len();
-    let (left, quorum) = (healthy_voters(all).into_iter().filter(|voter| *voter != node).count(), voters / 2 + 1);
+    let left = healthy_voters(all).into_iter().filter(|voter| *voter != node).count();
+    let quorum = voters / 2 + 1;
     if left >= quorum {
         return Ok(());
     }
@@ -140,8 +143,8 @@ fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -
         }
         // Other nodes are in contact with a leader, so this one is partitioned from them.
         status if !status.hears_leader => {
-            let (why, next) =
-                (format!("node {id} is not in contact with a leader"), "check the network between it and the leader");
+            let why = format!("node {id} is not in contact with a leader");
+            let next = "check the network between it and the leader";
             return Some(explained(why, next, diagnosis::cause_at(answers, id)));
         }
         status if status.ledger_differs => (
@@ -219,7 +222,9 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
             }
             let is_known = [one, other].iter().any(|status| status.ledger_differs || status.repair.is_some());
             if one.applied_index == other.applied_index && one.digest != other.digest && !is_known {
-                let (a, b, index) = (one.node_id, other.node_id, one.applied_index);
+                let a = one.node_id;
+                let b = other.node_id;
+                let index = one.applied_index;
                 let message = format!("nodes {a} and {b} have different ledgers at index {index}");
                 return Some((
                     message,

@@ -72,7 +72,8 @@ mod tests {
         let member = |node_id| Member { node_id, peer_address: format!("host-{node_id}:7701"), ..Member::default() };
         let problem =
             |(cause, peer_id): &(&str, u64)| Problem { cause: (*cause).to_owned(), peer_id: *peer_id, ..Problem::default() };
-        let (members, problems) = ((1..=3).map(member).collect(), problems.iter().map(problem).collect());
+        let members = (1..=3).map(member).collect();
+        let problems = problems.iter().map(problem).collect();
         GetStatusResponse { node_id, members, problems, ..GetStatusResponse::default() }
     }
 

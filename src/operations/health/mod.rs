@@ -226,7 +226,9 @@ pub mod tests {
     }
 
     pub(crate) fn in_repair(is_waiting: bool, is_history_lost: bool) -> RepairReport {
-        let (cause, detail, waits_for) = (RepairCause::OldCopy, String::new(), Vec::new());
+        let cause = RepairCause::OldCopy;
+        let detail = String::new();
+        let waits_for = Vec::new();
         let current = CurrentRepair { cause, detail, is_waiting, waits_for, is_history_lost };
         RepairReport { current: Some(current), ..RepairReport::default() }
     }

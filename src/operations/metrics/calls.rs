@@ -47,7 +47,9 @@ fn encode_drills(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     let all = calls.all();
     let started = all.iter().map(|call| call.started()).sum();
     page.counter("stampede_drill_ledger_calls", "Calls to drill ledgers, which the other call metrics leave out", started)?;
-    let (mut handled, mut buckets, mut sum_us) = (BTreeMap::new(), BTreeMap::new(), 0);
+    let mut handled = BTreeMap::new();
+    let mut buckets = BTreeMap::new();
+    let mut sum_us = 0;
     for call in all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1.")) {
         call.handled().for_each(|(code, count)| *handled.entry(code).or_insert(0_u64) += count);
         call.took().buckets().for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);

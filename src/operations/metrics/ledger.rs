@@ -8,7 +8,8 @@ use crate::domain::recovery::Recovery;
 use crate::transport::admin::recovery::unexplained_gaps;
 
 pub(super) fn encode(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
-    let (totals, payments) = (&stats.totals, &stats.totals.payments);
+    let totals = &stats.totals;
+    let payments = &stats.totals.payments;
     page.gauges(
         "stampede_orders",
         "Orders by state",

@@ -148,7 +148,9 @@ impl<O: Observed> Metrics<O> {
         })?;
         let survey = self.figures.refunds.load_full();
         stats.oldest_refund_due_at = stats.oldest_refund_due_at.map(|first| survey.oldest_due_at.unwrap_or(first).min(first));
-        let (status, repairs, names) = (self.observed.status(), self.observed.repairs(), (self.names)());
+        let status = self.observed.status();
+        let repairs = self.observed.repairs();
+        let names = (self.names)();
         let mut registry = Registry::default();
         registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, repairs, stats, unpaid, survey, names }));
         let mut page = String::new();

@@ -25,7 +25,8 @@ impl Unpaid {
     /// Reads the ledger: blocks.
     pub(super) fn read(observed: &impl Observed, counters: &PortalCounters) -> Result<Self, StorageError> {
         let known: Vec<_> = counters.get().labelled.into_keys().collect();
-        let (mut default, mut quotas) = (Limit::Inherited, BTreeMap::new());
+        let mut default = Limit::Inherited;
+        let mut quotas = BTreeMap::new();
         for quota in observed.quotas(&known)? {
             match quota.holder {
                 QuotaHolder::Default => default = quota.terms().portal,

@@ -18,7 +18,8 @@ const MS_PER_SECOND: f64 = 1e3;
 
 /// Ages use `clock`, because the ledger's own stalls while nothing is written.
 pub(super) fn encode(page: &mut Page<'_>, totals: &Totals, survey: &RefundSurvey, clock: LedgerTime) -> fmt::Result {
-    let (now, waits) = (clock.max(totals.ledger_time), &totals.payouts.waits);
+    let now = clock.max(totals.ledger_time);
+    let waits = &totals.payouts.waits;
     page.histogram_of(
         "stampede_refund_due_to_paid_seconds",
         "Time from when a refund fell due until it was paid, by any payer; counted from feature level 2",

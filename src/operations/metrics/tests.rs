@@ -203,8 +203,12 @@ fn repairs_and_forks_are_exported() {
 fn refund_metrics_show_the_totals_and_the_survey() {
     let mut totals = Totals { ledger_time: LedgerTime(100_000), ..Totals::default() };
     let payouts = &mut totals.payouts;
-    (payouts.policy.xendit, payouts.policy.is_dry_run, payouts.spent) = (true, true, Rupiah::from_idr(70));
-    (payouts.waits.counts[1], payouts.waits.counts[10], payouts.waits.sum_ms) = (2, 1, 1_500);
+    payouts.policy.xendit = true;
+    payouts.policy.is_dry_run = true;
+    payouts.spent = Rupiah::from_idr(70);
+    payouts.waits.counts[1] = 2;
+    payouts.waits.counts[10] = 1;
+    payouts.waits.sum_ms = 1_500;
     let due = DueTotal { refunds: 2, amount_idr: 30 };
     let survey = RefundSurvey {
         by_status: [((RefundState::Bounced, Payer::Leader), due)].into(),

@@ -97,7 +97,9 @@ pub(super) fn load(identity: &ClusterIdentity, known: &LedgerMeta) -> Result<Opt
 /// Spawns the task that completes an offline change, if there is one. It ends with `closed`.
 pub(super) fn start(config: &Config, running: &RunningNode, closed: impl Future<Output = ()> + Send + 'static) {
     let Some(change) = running.address_change.clone() else { return };
-    let (node, identity, named) = (running.node.clone(), running.identity.clone(), configured_members(config));
+    let node = running.node.clone();
+    let identity = running.identity.clone();
+    let named = configured_members(config);
     let on_storage_error = running.on_storage_error();
     tokio::spawn(async move {
         tokio::select! {
@@ -143,7 +145,8 @@ async fn wait_until_superseded(
 
 /// Returns to the addresses in the log, which `known` has applied.
 async fn retire(change: AddressChange, known: &LedgerMeta, identity: &ClusterIdentity) -> Result<(), StorageError> {
-    let (data, index) = (identity.data().clone(), known.membership_index());
+    let data = identity.data().clone();
+    let index = known.membership_index();
     let superseded = AddressChange { superseded_index: Some(index), ..change };
     let saved = tokio::task::spawn_blocking(move || superseded.save(data.path())).await;
     saved.map_err(|error| StorageError::Io { operation: "save the addresses", cause: error.to_string() })??;

@@ -44,7 +44,8 @@ pub(super) fn start(
     }
     let schedule =
         Schedule { source: admin.backup_source(), location, bytes_per_second: config.backup.max_rate.bytes(), stats };
-    let (node, leases) = (running.node.clone(), running.lifecycle.leases());
+    let node = running.node.clone();
+    let leases = running.lifecycle.leases();
     let settings = Settings {
         recipients: Recipients::parse(&config.backup.recipients).map_err(|problem| {
             Failure::new(Code::Configuration, format!("backup.recipients: {problem}"), "see docs/operate/backup.md")

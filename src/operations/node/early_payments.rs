@@ -12,7 +12,8 @@ use crate::transport::{ClusterNode, OnStorageError};
 
 /// Runs until `closed` completes.
 pub(super) async fn run(node: ClusterNode, on_storage_error: OnStorageError, closed: impl Future<Output = ()>) {
-    let (mut closed, mut searched) = (std::pin::pin!(closed), None);
+    let mut closed = std::pin::pin!(closed);
+    let mut searched = None;
     while tokio::time::timeout(limits::EARLY_PAYMENT_POLL_INTERVAL, &mut closed).await.is_err() {
         let view = node.ledger().view();
         let is_open = view.totals().is_ok_and(|totals| totals.recovery.open.is_some());

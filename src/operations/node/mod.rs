@@ -152,8 +152,9 @@ pub(crate) async fn run_once(
         Err(failure) => return Err(failure.into()),
     };
     let Err(failure) = served else { return Ok(()) };
-    let (repairer, error, was_stopping) =
-        (running.repairer.clone(), running.first_storage_error(), running.lifecycle.is_stopping());
+    let repairer = running.repairer.clone();
+    let error = running.first_storage_error();
+    let was_stopping = running.lifecycle.is_stopping();
     // Closing a store on a hung disk would block the exit. Acknowledged writes are already durable.
     std::mem::forget(running);
     let ended = repairer.after_failure(failure, repairs_before, error).await;
@@ -273,14 +274,16 @@ async fn start(
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
-    let (budget, settings) = (log_budget(config), settings(config, node_id));
+    let budget = log_budget(config);
+    let settings = settings(config, node_id);
     let node = Node::start_within(budget, settings, log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
     let node = match node {
         Ok(node) => node,
         Err(error) => return Err(repairer.after_start_error(&error).await),
     };
     leases::hold(config, &node);
-    let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
+    let lifecycle = Arc::default();
+    let storage_error = watch::Sender::new(None);
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
     let running = RunningNode {
         node,
@@ -400,7 +403,9 @@ impl RunningNode {
 
     /// Returns a blocking function that reads the storage statistics.
     fn stats_reader(&self) -> impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + use<> {
-        let (node, data, log) = (self.node.clone(), self.data.clone(), self.log.clone());
+        let node = self.node.clone();
+        let data = self.data.clone();
+        let log = self.log.clone();
         let on_storage_error = self.on_storage_error();
         move || {
             let ledger = node.ledger();

@@ -113,7 +113,8 @@ pub(super) fn start_refund_survey(
     stats: Arc<StorageStatsCache>,
     closed: impl Future<Output = ()> + Send + 'static,
 ) {
-    let (node, on_storage_error) = (running.node.clone(), running.on_storage_error());
+    let node = running.node.clone();
+    let on_storage_error = running.on_storage_error();
     let surveying = async move {
         loop {
             let last_index = node.ledger().view().index().unwrap_or(0);
@@ -143,7 +144,8 @@ pub(super) fn complete_status(
 ) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
     let address = |member: &MemberAddresses| Some(AdminAddress { node_id: member.id, address: member.admin.clone()? });
     let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
-    let (backup_problems, leases) = (lifecycle.backup_problems(), lifecycle.leases());
+    let backup_problems = lifecycle.backup_problems();
+    let leases = lifecycle.leases();
     move |status| {
         let mut findings = findings.lock().clone();
         findings.problems.extend(backup_problems.first().map(|failure| backups::problem(status.node_id, failure)));

@@ -63,13 +63,17 @@ impl Ports {
         features: String,
         clients: &Handle,
     ) -> Result<Self, Failure> {
-        let (config, listen, protection) = (&loaded.config, &loaded.config.listen, &secrets.protection);
+        let config = &loaded.config;
+        let listen = &loaded.config.listen;
+        let protection = &secrets.protection;
         let grpc = |tcp, port| protection.grpc(tcp, port, config, &running.node);
-        let (calls, notices) = (CallMetrics::new(), Arc::<WebhookMetrics>::default());
+        let calls = CallMetrics::new();
+        let notices = Arc::<WebhookMetrics>::default();
         let metrics =
             observe::node_metrics(config, running, calls.clone(), notices.clone(), protection.stats.clone(), features, clients);
         let metrics = Arc::new(metrics);
-        let (close_outer, close_peers) = (watch::Sender::new(false), watch::Sender::new(false));
+        let close_outer = watch::Sender::new(false);
+        let close_peers = watch::Sender::new(false);
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
 
@@ -88,7 +92,8 @@ impl Ports {
         let refunder = super::refunds::start(config, running, refunds, clients, wait_for(close_outer.subscribe()));
 
         let mut outer = JoinSet::new();
-        let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
+        let client = bind("client", listen.client).await?;
+        let admin = bind("admin", listen.admin).await?;
         let (socket_file, local) = config.local_socket().map(SocketFile::bind).transpose()?.unzip();
         let public_url = Some(config.serials.public_url.clone()).filter(|url| !url.is_empty());
         let client = Listener { public_url, ..grpc(client, Port::Grpc) };
@@ -119,7 +124,8 @@ impl Ports {
         super::backups::start(config, running, &service, metrics.backups.clone(), close_outer.subscribe())?;
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
-        let (seen, closed) = (metrics.seen.clone(), wait_for(close_outer.subscribe()));
+        let seen = metrics.seen.clone();
+        let closed = wait_for(close_outer.subscribe());
         outer.spawn(async {
             ("metrics", http::serve(metrics_listener, metrics, closed).await.map_err(|error| error.to_string()))
         });
@@ -161,7 +167,8 @@ fn serve_peers(
     inside: &Arc<NodeInternals>,
     close: &watch::Sender<bool>,
 ) -> JoinSet<Ended> {
-    let (node, identity) = (running.node.clone(), running.identity.clone());
+    let node = running.node.clone();
+    let identity = running.identity.clone();
     let service = Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
     let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close.subscribe());
     JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
@@ -219,7 +226,8 @@ fn start_watchers(
     observe::start_refund_survey(running, metrics.figures.clone(), wait_for(close_outer.subscribe()));
     let scrubber = running.node.ledger().scrubber();
     tokio::spawn(super::scrub::run(scrubber, running.on_storage_error(), wait_for(close_outer.subscribe())));
-    let (node, closed) = (running.node.clone(), wait_for(close_outer.subscribe()));
+    let node = running.node.clone();
+    let closed = wait_for(close_outer.subscribe());
     tokio::spawn(super::early_payments::run(node, running.on_storage_error(), closed));
     super::addresses::start(config, running, wait_for(close_outer.subscribe()));
     tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
@@ -232,7 +240,9 @@ fn node_internals(
     log: &LogControl,
     metrics: Arc<Metrics<ClusterNode>>,
 ) -> Arc<NodeInternals> {
-    let (node, log_store, data) = (running.node.clone(), running.log.clone(), running.data.clone());
+    let node = running.node.clone();
+    let log_store = running.log.clone();
+    let data = running.data.clone();
     Arc::new(NodeInternals { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
 }
 
@@ -297,7 +307,8 @@ fn watch_disk_space(
     running: &RunningNode,
     closed: watch::Receiver<bool>,
 ) -> impl Future<Output = ()> + Send + use<> {
-    let (node, data) = (running.node.clone(), running.data.clone());
+    let node = running.node.clone();
+    let data = running.data.clone();
     let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
     async {
         tokio::select! {

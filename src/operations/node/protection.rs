@@ -69,7 +69,8 @@ fn log_findings(findings: &Findings) {
 
 /// Logs a reload. Clients that use a name which `previous` had will now fail.
 fn log_reload(files: Reloaded, previous: &[String], own: &Certificate, mut findings: Findings) {
-    let (names, expires_at) = (own.hosts.join(","), format_time(own.not_after));
+    let names = own.hosts.join(",");
+    let expires_at = format_time(own.not_after);
     tracing::info!(event = "reloaded", files = files.name(), names, expires_at, "certificates reloaded");
     let dropped = previous.iter().filter(|host| !own.hosts.contains(host));
     findings.warnings.extend(dropped.map(|host| format!("the new certificate no longer has the name {host:?}")));
@@ -81,7 +82,8 @@ async fn watch_authorities(tls: Tls) {
     let mut since = clock::unix_ms() / 1_000;
     loop {
         tokio::time::sleep(RELOAD_INTERVAL).await;
-        let (certificates, now) = (tls.current(), clock::unix_ms() / 1_000);
+        let certificates = tls.current();
+        let now = clock::unix_ms() / 1_000;
         if certificates.next_expiry(&[], std::mem::replace(&mut since, now)) < now {
             log_findings(&certificates.findings(&[]));
         }
@@ -115,20 +117,26 @@ impl Protection {
         let secret_files = Files::new(secret_files.into_iter().flatten().cloned());
         let in_folder =
             |folder: &Option<PathBuf>| folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at));
-        let (node_files, webhook_files) = (in_folder(&config.security.tls_dir), in_folder(&gateways.tls_dir));
+        let node_files = in_folder(&config.security.tls_dir);
+        let webhook_files = in_folder(&gateways.tls_dir);
         let hangups = reload::hangups()?;
         let gateway_secrets = SharedSecrets::new(Arc::new(read_gateway_secrets(config)?).into());
         let (api_key, snap_keys) = read_gateway_keys(config)?;
-        let (xendit_api_key, snap_keys) =
-            (Arc::new(ArcSwapOption::from_pointee(api_key)), Arc::new(ArcSwap::from_pointee(snap_keys)));
+        let xendit_api_key = Arc::new(ArcSwapOption::from_pointee(api_key));
+        let snap_keys = Arc::new(ArcSwap::from_pointee(snap_keys));
         let (stats, findings) = check_certificates(config)?;
         let stats = Arc::new(stats);
         log_findings(&findings);
 
-        let (secrets, api_key, snap) = (gateway_secrets.clone(), xendit_api_key.clone(), snap_keys.clone());
+        let secrets = gateway_secrets.clone();
+        let api_key = xendit_api_key.clone();
+        let snap = snap_keys.clone();
         reload::watch(Reloaded::GatewaySecrets, secret_files, hangups, stats.clone(), move || {
-            let (new, new_api_key) = (gateway_secrets::read(&gateways)?, gateway_secrets::xendit_api_key(&gateways)?);
-            let (files, midtrans, xendit) = (Reloaded::GatewaySecrets.name(), new.midtrans.len(), new.xendit.len());
+            let new = gateway_secrets::read(&gateways)?;
+            let new_api_key = gateway_secrets::xendit_api_key(&gateways)?;
+            let files = Reloaded::GatewaySecrets.name();
+            let midtrans = new.midtrans.len();
+            let xendit = new.xendit.len();
             snap.store(Arc::new(gateway_secrets::snap_keys(&gateways)?));
             secrets.store(Arc::new(new));
             api_key.store(new_api_key.map(Arc::new));
@@ -145,7 +153,8 @@ impl Protection {
             let hosts = client_hosts(config);
             tokio::spawn(watch_authorities(tls.clone()));
             reload::watch(Reloaded::NodeCertificates, files, reload::hangups()?, stats.clone(), move || {
-                let (previous, (certificates, findings)) = (tls.current(), check::node(&folder, &hosts)?);
+                let previous = tls.current();
+                let (certificates, findings) = check::node(&folder, &hosts)?;
                 tls.replace(certificates).map_err(|problem| tls_dir::within(&folder, &problem))?;
                 log_reload(Reloaded::NodeCertificates, &previous.own.hosts, &tls.current().own, findings);
                 Ok(())
@@ -179,7 +188,8 @@ impl Protection {
     }
 
     pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, node: &ClusterNode) -> Listener {
-        let (tls, denials) = (self.stats.node.as_ref(), self.stats.denials.clone());
+        let tls = self.stats.node.as_ref();
+        let denials = self.stats.denials.clone();
         let access =
             Access::new(config.security.enforces_roles(), tls, node.ledger().clone(), is_behind(node.clone()), denials);
         let access = access.recording_with(Recorder::of(node));

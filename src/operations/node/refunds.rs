@@ -42,7 +42,8 @@ pub(super) fn start(
     clients: &Handle,
     closed: impl Future<Output = ()> + Send + 'static,
 ) -> Arc<Refunder<ClusterNode>> {
-    let (node, keys) = (running.node.clone(), &config.refunds);
+    let node = running.node.clone();
+    let keys = &config.refunds;
     let settings =
         Settings { request_timeout: keys.request_timeout, retry_interval: keys.retry_interval, per_second: keys.per_second };
     let refunder = Refunder::new(handler, apis, settings, metrics);

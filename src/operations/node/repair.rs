@@ -100,7 +100,8 @@ impl Repairer {
         repair: &Repair,
         committed: Option<LogPosition>,
     ) {
-        let (me, record) = (identity.data().identity().node_id, self.0.record());
+        let me = identity.data().identity().node_id;
+        let record = self.0.record();
         let recorded = record.membership.iter().flat_map(AppliedMembership::members);
         let mut members = configured_members(config).members;
         members.extend(recorded.map(|member| (member.node_id, member.peer_address.clone())));

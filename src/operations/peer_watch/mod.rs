@@ -125,7 +125,8 @@ impl Peer {
         if self.failures < PEER_PROBE_FAILURES_MIN {
             return None;
         }
-        let (cause, next) = (fault.cause.name(), fault.cause.next_step());
+        let cause = fault.cause.name();
+        let next = fault.cause.next_step();
         let description = match fault.cause {
             Cause::SerialKey => format!("node {me} disagrees with node {peer} at {address}: {fault}"),
             _ => format!("node {me} cannot reach node {peer} at {address}: {fault}"),

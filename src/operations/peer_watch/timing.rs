@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn window_ignores_an_outlier_and_forgets_old_samples() {
-        let (mut window, start) = (Window::default(), Instant::now());
+        let mut window = Window::default();
+        let start = Instant::now();
         let medians = [900, 2, 1].map(|sample| {
             window.advance(start, Some(sample * MS));
             window.median()
@@ -137,7 +138,8 @@ mod tests {
 
     #[test]
     fn sync_time_is_the_mean_of_the_new_syncs() {
-        let (mut times, histogram) = (SyncTimes::default(), Histogram::default());
+        let mut times = SyncTimes::default();
+        let histogram = Histogram::default();
         histogram.record_us(MS);
         assert_eq!([times.mean_since_last(&histogram), times.mean_since_last(&histogram)], [Some(MS), None]);
         histogram.record_us(70 * MS);

@@ -82,7 +82,8 @@ impl Comparison {
     fn group(&mut self) -> Result<(), Failure> {
         let mut common: Option<u64> = None;
         for survivor in &self.directories.all {
-            let (mut shared, mut contradicted) = (BTreeMap::<usize, u64>::new(), BTreeSet::new());
+            let mut shared = BTreeMap::<usize, u64>::new();
+            let mut contradicted = BTreeSet::new();
             for (part, earlier) in self.parts.iter().zip(&self.directories.all) {
                 let overlap = survivor.overlap(earlier)?;
                 let longest = shared.entry(part.history).or_default();
@@ -168,7 +169,8 @@ impl Comparison {
 
     /// Returns the event's serials that another history sold to other orders, and those orders.
     fn sold_elsewhere(&self, history: usize, event: &Event) -> (Vec<Serials>, BTreeSet<OrderId>) {
-        let (mut overlaps, mut orders) = (Vec::new(), BTreeSet::new());
+        let mut overlaps = Vec::new();
+        let mut orders = BTreeSet::new();
         let Some(Serials { series, numbers }) = event.serials.clone() else { return (Vec::new(), orders) };
         for part in self.parts.iter().filter(|part| part.history != history) {
             let sales = part.sales.range((series, 0)..(series, numbers.end)).rev();

@@ -88,7 +88,8 @@ impl Event {
             }
             (Command::Document(command), Outcome::SealRecorded { .. }) => {
                 let DocumentCommand::RecordSeal(seal) = **command else { return None };
-                let (serials, document) = (Some(Serials::one(seal.series, seal.number)), Some(seal.document));
+                let serials = Some(Serials::one(seal.series, seal.number));
+                let document = Some(seal.document);
                 Self { name: "seal_recorded", serials, document, seal: Some(seal), ..Self::default() }
             }
             (Command::SettleRefund { payment, amount, .. }, Outcome::RefundSettled) => {

@@ -56,7 +56,8 @@ impl Continuation {
         }
         self.is_too_long |= self.size_bytes + bytes.len() > RECOVER_CONTINUATION_BYTES_MAX;
         if !self.is_too_long {
-            (self.head, self.size_bytes) = (hash, self.size_bytes + bytes.len());
+            self.head = hash;
+            self.size_bytes = self.size_bytes + bytes.len();
             self.records.push(bytes.to_vec());
         }
         !self.is_too_long
@@ -118,7 +119,8 @@ impl Evidence {
 
     /// Takes note of every record of `trail` that is not kept.
     pub(super) fn read_trail(&mut self, kept: &Trail<'_>, trail: &Trail<'_>, origin: Origin<'_>) -> Result<(), Failure> {
-        let (mut next, mut chain) = (trail.first_not_in(kept)?, Chain::from_anywhere());
+        let mut next = trail.first_not_in(kept)?;
+        let mut chain = Chain::from_anywhere();
         while next < trail.end {
             let page = trail.page(next)?;
             self.note_all(&page, &mut chain, origin).map_err(|error| trail.failure(error))?;
@@ -139,7 +141,8 @@ impl Evidence {
     }
 
     fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, origin: Origin<'_>) {
-        let (is_own, is_committed) = (origin.cluster_id == self.cluster_id, record.position.index <= origin.committed_index);
+        let is_own = origin.cluster_id == self.cluster_id;
+        let is_committed = record.position.index <= origin.committed_index;
         let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
         if is_own {
             self.last_index = self.last_index.max(record.position.index);
@@ -167,7 +170,8 @@ impl Evidence {
     }
 
     fn note_command(&mut self, audited: &AuditedCommand) {
-        let (command, outcome) = (&audited.command, &audited.reply.outcome);
+        let command = &audited.command;
+        let outcome = &audited.reply.outcome;
         self.discarded.note(command, outcome);
         if !matches!(outcome, Outcome::SeriesOpened | Outcome::SerialsSkipped(_)) {
             self.issued.note(command, outcome);
@@ -293,7 +297,8 @@ mod tests {
     #[test]
     fn payout_of_an_attempt_is_repeated_unchanged() {
         let payment = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new("p").unwrap() };
-        let (paid, reference) = (PaidOut::Link(2, Rupiah::from_idr(7_500)), SettlementReference::new("po-1").unwrap());
+        let paid = PaidOut::Link(2, Rupiah::from_idr(7_500));
+        let reference = SettlementReference::new("po-1").unwrap();
         let command = RefundStep::RecordPayout { number: 3, paid, reference }.of(payment);
         let reply = Reply { place: Place { log_index: 9, offset: 0 }, replayed: false, outcome: Outcome::RefundSettled };
         let mut evidence = Evidence::default();

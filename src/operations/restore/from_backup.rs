@@ -100,7 +100,8 @@ async fn open_survivors(dirs: &[PathBuf], cluster_id: &str) -> Result<Directorie
     let survivors = Directories::open(dirs).await?;
     match survivors.all.first().filter(|survivor| survivor.node.identity.cluster_id != cluster_id) {
         Some(other) => {
-            let (dir, theirs) = (other.dir.display(), &other.node.identity.cluster_id);
+            let dir = other.dir.display();
+            let theirs = &other.node.identity.cluster_id;
             let message = format!("{dir} belongs to cluster {theirs}, but the backup is of cluster {cluster_id}");
             Err(Failure::new(Code::RefusedForSafety, message, "pass only the directories of the cluster to restore"))
         }
@@ -116,8 +117,10 @@ async fn read_backup<'a>(
     is_full_replay: bool,
     inquiry: &mut Inquiry<'_>,
 ) -> Result<(Rebuild<'a>, Option<String>), Failure> {
-    let (backup, observer) = (source.backup, inquiry.observer);
-    let (files, base_files) = (rebuild.dir.scratch().join("backup"), rebuild.dir.scratch().join("base"));
+    let backup = source.backup;
+    let observer = inquiry.observer;
+    let files = rebuild.dir.scratch().join("backup");
+    let base_files = rebuild.dir.scratch().join("base");
     let ledger = fetch(source.target, backup, &files, observer).await?;
     let mut base = if is_full_replay { None } else { newest_base(source, &Trail::of_backup(backup, &ledger)).await? };
     if let Some(verified) = &base {

@@ -106,8 +106,10 @@ impl<'a> Inquiry<'a> {
     }
 
     async fn read(&mut self, history: &TargetHistory<'_>) -> Result<(), Failure> {
-        let (target, cluster_id) = (history.target, &history.owner.cluster_id);
-        let (has_archive, before) = (self.watch(target).await?, self.evidence.discarded.payments);
+        let target = history.target;
+        let cluster_id = &history.owner.cluster_id;
+        let has_archive = self.watch(target).await?;
+        let before = self.evidence.discarded.payments;
         let problems = history.read(&mut self.evidence).await?;
         if has_archive && problems.is_empty() {
             self.archived_restores.insert(cluster_id.clone());
@@ -214,8 +216,8 @@ impl<'a> Inquiry<'a> {
     /// Returns what the lease logs prove.
     pub(super) fn weigh(&mut self, chain: &Chain) -> Leases {
         chain.notes.iter().for_each(|note| self.observer.note(&format!("warning: {note}")));
-        let (restores, is_unused) =
-            (self.earlier_restores(chain), |it: &RestoreMark| self.unused_restores.contains(&it.cluster_id));
+        let restores = self.earlier_restores(chain);
+        let is_unused = |it: &RestoreMark| self.unused_restores.contains(&it.cluster_id);
         let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
         // Its first lease rests on floors that the operator may now want to correct.
         if let Some(unused) = restores.iter().find(|restore| is_unused(restore) && !restore.was_proven) {
@@ -328,7 +330,8 @@ fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), F
     if !its_own.has_issued_since_restore {
         return Ok(());
     }
-    let (target, id) = (history.target, &history.owner.cluster_id);
+    let target = history.target;
+    let id = &history.owner.cluster_id;
     let message = format!("cluster {id} is not an unused restore: {target} records that it issued stamps");
     Err(Failure::new(Code::RefusedForSafety, message, format!("leave out --unused-restore, or restore from {target}")))
 }

@@ -213,7 +213,8 @@ fn drop_series_of_replaced_keys(gaps: &mut Vec<SeriesGap>, kept_keys: &[KeyCheck
 
 /// A doubt of any earlier restore, kept or discarded, is still a doubt.
 fn terms(kept: &Committed, evidence: &Evidence, leases: &Leases, options: &Options) -> RecoveryTerms {
-    let (totals, recovery) = (&kept.totals, &kept.totals.recovery);
+    let totals = &kept.totals;
+    let recovery = &kept.totals.recovery;
     let has_new_key = totals.key_rotations.last().is_some_and(|rotation| rotation.place.log_index > recovery.began_at_index);
     let of_kept = RecoveryTerms { needs_new_key: recovery.terms.needs_new_key && !has_new_key, ..recovery.terms };
     let earlier = || evidence.restores.iter().copied().chain(totals.is_restored().then_some(of_kept));

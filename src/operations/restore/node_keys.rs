@@ -45,7 +45,8 @@ impl DiscardedKeyHistory {
     pub(super) fn revocations(&self, kept: &NodeKeys, kept_members: &[MemberNode]) -> Vec<ClusterCommand> {
         let mut refused = BTreeMap::new();
         for steps in self.0.values() {
-            let (mut keys, mut members) = (kept.clone(), kept_members);
+            let mut keys = kept.clone();
+            let mut members = kept_members;
             for step in steps.values() {
                 match step {
                     // At time 0 no key is dropped for its expiry.

@@ -113,7 +113,8 @@ impl<'a> Rebuild<'a> {
     /// Applies the next records of the history, up to the recovery point. `damaged` builds the
     /// error for records that the replay does not reproduce.
     pub(super) async fn feed(&mut self, records: &[Vec<u8>], damaged: impl Fn(StorageError) -> Failure) -> Result<(), Failure> {
-        let (mut entries, mut last_kept) = (Vec::new(), None);
+        let mut entries = Vec::new();
+        let mut last_kept = None;
         for bytes in records {
             let record = decode_audit_record(bytes).map_err(&damaged)?;
             if !self.point.keeps(record.position.index, record.ledger_time) {
@@ -148,7 +149,8 @@ impl<'a> Rebuild<'a> {
     /// Completes the inquiry, appends the restore, marks the targets, and completes the directory.
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
-        let (cluster_id, term) = (Uuid::now_v7().to_string(), loss.kept.position().term + 1);
+        let cluster_id = Uuid::now_v7().to_string();
+        let term = loss.kept.position().term + 1;
         let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
         let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
         writes.write(&self.dir.ledger().view(), &self.node.keys)?;

@@ -56,7 +56,8 @@ impl Directories {
     }
 
     pub(super) async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
-        let (mut all, mut integrity) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut integrity = Vec::new();
         for dir in Self::distinct(dirs) {
             let node = StoppedNode::open(dir).await.map_err(|error| match error {
                 StorageError::Unusable(_) => source_failure(&error),
@@ -67,7 +68,8 @@ impl Directories {
         }
         all.sort_by_key(|survivor| std::cmp::Reverse((survivor.committed_index(), survivor.node.last_index())));
         for other in all.iter().skip(1) {
-            let (ours, theirs) = (&all[0].node.identity.cluster_id, &other.node.identity.cluster_id);
+            let ours = &all[0].node.identity.cluster_id;
+            let theirs = &other.node.identity.cluster_id;
             if ours != theirs {
                 let message = format!("{} belong to different clusters, {ours} and {theirs}", both(&all[0], other));
                 return Err(Failure::new(
@@ -122,7 +124,8 @@ impl Directories {
         for (dir, record) in &self.integrity {
             let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
             if let Some(synced) = synced.filter(|synced| synced.index > last_index) {
-                let (dir, index) = (dir.display(), synced.index);
+                let dir = dir.display();
+                let index = synced.index;
                 let message = format!("a floor cannot be checked: {dir} had synced log index {index}, which no directory has");
                 return Err(Failure::new(Code::RefusedForSafety, message, "leave out --floor to seal the series"));
             }
@@ -266,7 +269,8 @@ impl Survivors {
     /// # Errors
     /// A floor is wrong or cannot be checked, or a record is unreadable.
     pub fn plan(&self, floors: &Floors) -> Result<Loss, Failure> {
-        let (best, options) = (self.best(), Options::with_floors(floors));
+        let best = self.best();
+        let options = Options::with_floors(floors);
         let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, &options, &());
         self.directories.add_evidence(&mut inquiry, &self.kept_trail(), self.relation)?;
         Loss::new(&inquiry.cluster_id, best.node.committed.clone(), &inquiry.evidence, Leases::none(), &options)
@@ -307,7 +311,8 @@ impl Survivors {
         observer: &dyn Observer,
     ) -> Result<Restored, Failure> {
         let best = self.best();
-        let (cluster_id, committed) = (&best.node.identity.cluster_id, &best.node.committed);
+        let cluster_id = &best.node.identity.cluster_id;
+        let committed = &best.node.committed;
         let keys = serial_keys::of_records(&committed.totals, committed.series.values().next());
         node.check_keys(keys.iter().map(hex::encode), &format!("the ledger in {}", best.dir.display()))?;
         let own_target = node.backup_target.as_ref().filter(|_| !options.is_rehearsal);
@@ -337,7 +342,8 @@ impl Survivors {
         own_target: Option<&Location>,
         work_dir: &Path,
     ) -> Result<Vec<Vec<u8>>, Failure> {
-        let (committed, kept) = (&self.best().node.committed, self.kept_trail());
+        let committed = &self.best().node.committed;
+        let kept = self.kept_trail();
         // The target's history may be the one that the operator gives up.
         inquiry.evidence.continuation = self.discarded().is_empty().then(|| Continuation::after(committed.meta.audit_head));
         inquiry.evidence.know_leases(committed.totals.recovery.leases.clone());

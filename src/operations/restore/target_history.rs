@@ -45,7 +45,8 @@ impl TargetHistory<'_> {
     /// # Errors
     /// The target or the local disk failed. Damage is no error.
     pub(super) async fn read(&self, evidence: &mut Evidence) -> Result<Vec<String>, Failure> {
-        let (mut reading, segments) = (Reading::default(), archive::segments(self.target).await?);
+        let mut reading = Reading::default();
+        let segments = archive::segments(self.target).await?;
         for (_, backup) in catalog::entries(self.target, self.owner).await? {
             match backup {
                 Ok(backup) => reading.backups.push(backup),
@@ -81,12 +82,14 @@ impl TargetHistory<'_> {
     /// Returns the segments that may have records which are not kept, oldest first. A writer
     /// continues the segment before its own, so one that ends where a kept one starts is kept too.
     async fn segments_to_read(&self, segments: Vec<Segment>, reading: &mut Reading) -> Result<Vec<Segment>, Failure> {
-        let (mut wanted, mut kept_from) = (Vec::new(), None);
+        let mut wanted = Vec::new();
+        let mut kept_from = None;
         for segment in segments.into_iter().rev() {
             let is_kept = segment.last_index < self.kept.end
                 && (kept_from == Some(segment.last_index + 1) || self.ends_in_kept_record(&segment).await?);
             if is_kept {
-                (kept_from, reading.end) = (Some(segment.first_index), reading.end.max(segment.last_index + 1));
+                kept_from = Some(segment.first_index);
+                reading.end = reading.end.max(segment.last_index + 1);
             } else {
                 wanted.push(segment);
             }

@@ -65,7 +65,8 @@ impl<'a> Trail<'a> {
         indexes: Range<u64>,
         their_hash_at: impl Fn(u64) -> Result<AuditHash, Failure>,
     ) -> Result<u64, Failure> {
-        let (mut shared, mut at_most) = (indexes.start, indexes.end.min(self.end));
+        let mut shared = indexes.start;
+        let mut at_most = indexes.end.min(self.end);
         while shared < at_most {
             let middle = shared.midpoint(at_most);
             if self.has(middle, their_hash_at(middle)?)? {
@@ -114,7 +115,8 @@ impl Survivor {
 
     /// Reads the records of `indexes` page by page, and checks their chain.
     pub(super) fn records(&self, indexes: Range<u64>) -> impl Iterator<Item = Result<AuditRecord, Failure>> {
-        let (mut page, mut previous) = (Vec::new().into_iter(), None);
+        let mut page = Vec::new().into_iter();
+        let mut previous = None;
         let mut read = move |index| {
             if page.len() == 0 {
                 page = self.node.audit_page(index)?.into_iter();
@@ -138,7 +140,8 @@ impl Survivor {
         if self.committed_index() < other.committed_index() {
             return other.overlap(self);
         }
-        let (committed_end, end) = (other.committed_index() + 1, self.end().min(other.end()));
+        let committed_end = other.committed_index() + 1;
+        let end = self.end().min(other.end());
         let agree = self.hash_at(other.committed_index())? == Some(other.node.committed.meta.audit_head);
         let (mut shared, mut at_most) = if agree { (committed_end, end) } else { (0, other.committed_index()) };
         while shared < at_most {
@@ -150,7 +153,8 @@ impl Survivor {
             }
         }
         for (ours, theirs) in self.records(shared..end).zip(other.records(shared..end)) {
-            let (ours, theirs) = (ours?, theirs?);
+            let ours = ours?;
+            let theirs = theirs?;
             // A leader may replace an uncommitted entry, but only with one of another term.
             let is_final = ours.position.index < committed_end || ours.position.term == theirs.position.term;
             if is_final && !is_same_entry(&ours, &theirs) {

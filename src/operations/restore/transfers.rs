@@ -79,7 +79,8 @@ mod tests {
 
     /// A reversal that settles the refund, as the leader or a notification records it.
     fn reversed(id: &str, kind: ReversalKind, is_by_leader: bool) -> (Command, Outcome) {
-        let ((payment, reference), amount) = (named(id), ReversedAmount::Total(AMOUNT));
+        let (payment, reference) = named(id);
+        let amount = ReversedAmount::Total(AMOUNT);
         let reversal = Reversal {
             reference: reference.clone(),
             kind,

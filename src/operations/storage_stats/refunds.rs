@@ -41,7 +41,8 @@ impl RefundSurvey {
         V: LedgerView + Send + 'static,
         V::Error: Send + 'static,
     {
-        let (mut survey, mut after) = (Self::default(), None);
+        let mut survey = Self::default();
+        let mut after = None;
         loop {
             let view = view();
             let read = move || survey.add_page(&view, after, LedgerTime(clock::unix_ms())).map(|last| (survey, last));
@@ -148,7 +149,8 @@ mod tests {
 
         /// Records Rp100 for an order that does not exist.
         fn pay(&mut self, at: LedgerTime, id: &str, method: PaymentMethod) {
-            let (order, amount) = (OrderId::from_bytes([1; 16]), Rupiah::from_idr(100));
+            let order = OrderId::from_bytes([1; 16]);
+            let amount = Rupiah::from_idr(100);
             let details = PaymentDetails { method: Some(method), ..PaymentDetails::default() }.into();
             self.run(at, &Command::RecordDetailedPayment { payment: name(id), order, amount, details });
         }
@@ -175,7 +177,9 @@ mod tests {
         for id in ["accepted", "sent", "rejected", "short"] {
             books.step(day(5), id, RefundStep::Retry);
         }
-        let (number, channel, amount) = (1, Channel::Refund, Rupiah::from_idr(100));
+        let number = 1;
+        let channel = Channel::Refund;
+        let amount = Rupiah::from_idr(100);
         let reference = SettlementReference::new("r-1").unwrap();
         books.step(day(5), "accepted", RefundStep::Accept { number, channel, amount, reference });
         books.step(day(6), "sent", RefundStep::Start { number, channel, amount });
@@ -206,7 +210,8 @@ mod tests {
 
     #[test]
     fn bounced_refund_keeps_its_age_at_the_end_of_the_list() {
-        let (mut books, reference) = (Books::default(), SettlementReference::new("t-1").unwrap());
+        let mut books = Books::default();
+        let reference = SettlementReference::new("t-1").unwrap();
         books.pay(day(1), "old", PaymentMethod::VirtualAccount);
         books.pay(day(2), "new", PaymentMethod::VirtualAccount);
         let amount = Rupiah::from_idr(100);
@@ -219,7 +224,8 @@ mod tests {
 
     #[tokio::test]
     async fn survey_reads_every_page_but_does_not_chase_new_refunds() {
-        let (mut books, refunds) = (Books::default(), 2 * REFUND_SURVEY_PAGE_SIZE as u64 + 1);
+        let mut books = Books::default();
+        let refunds = 2 * REFUND_SURVEY_PAGE_SIZE as u64 + 1;
         (0..refunds).for_each(|nth| books.pay(day(1), &format!("p-{nth}"), PaymentMethod::Card));
         for (last_index, counted) in [(refunds, refunds), (1, REFUND_SURVEY_PAGE_SIZE as u64)] {
             let Ok(survey) = RefundSurvey::take(|| books.ledger.clone(), last_index).await.unwrap();

@@ -10,8 +10,10 @@ use crate::transport::{ClusterNode, wire};
 
 /// Reads memory only.
 pub(super) fn of(metrics: &Metrics<ClusterNode>) -> NodeDetails {
-    let (disk, floor_bytes) = (metrics.figures.last().disk, metrics.disk_floor_bytes);
-    let (backups, target) = (&metrics.backups, metrics.lifecycle.backup_problems());
+    let disk = metrics.figures.last().disk;
+    let floor_bytes = metrics.disk_floor_bytes;
+    let backups = &metrics.backups;
+    let target = metrics.lifecycle.backup_problems();
     let is_restorable = backups.backup_at_ms.load(Relaxed) > 0;
     let failing = metrics.readiness().into_iter().filter(|check| !check.is_ok);
     NodeDetails {

@@ -64,7 +64,8 @@ fn build_facts() -> Value {
 }
 
 fn status(inside: &NodeInternals) -> Value {
-    let (status, identity) = (inside.metrics.observed.status(), inside.data.identity());
+    let status = inside.metrics.observed.status();
+    let identity = inside.data.identity();
     let log = inside.log.state();
     let checks = inside.metrics.readiness();
     json!({

@@ -89,7 +89,8 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
         member.admin.iter().for_each(|admin| add_address(places, admin, &named("admin")));
         member.dial.iter().for_each(|dial| add_address(places, dial, &named("dial")));
     }
-    let (listen, advertise) = (&config.listen, &config.advertise);
+    let listen = &config.listen;
+    let advertise = &config.advertise;
     add_address(places, &advertise.client, "advertise.client");
     add_address(places, &advertise.peer, "advertise.peer");
     let listeners = [
@@ -159,7 +160,8 @@ fn replace_word(text: &str, word: &str, by: &str) -> String {
     let mut rest = text;
     let mut before = None;
     while let Some(at) = rest.find(word) {
-        let (head, tail) = (&rest[..at], &rest[at + word.len()..]);
+        let head = &rest[..at];
+        let tail = &rest[at + word.len()..];
         let is_alone =
             !head.chars().next_back().or(before).is_some_and(is_of_word) && !tail.chars().next().is_some_and(is_of_word);
         replaced.push_str(head);

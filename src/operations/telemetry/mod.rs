@@ -103,7 +103,8 @@ pub(super) fn dropped_lines() -> u64 {
 /// thread that never finishes panicking hides the failure.
 pub(crate) fn queue_panics() {
     std::panic::set_hook(Box::new(|panic| {
-        let (thread, backtrace) = (std::thread::current(), Backtrace::capture());
+        let thread = std::thread::current();
+        let backtrace = Backtrace::capture();
         let frames = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
         write(format!("thread '{}' {panic}\n{frames}", thread.name().unwrap_or("unnamed")).as_bytes());
         flush();

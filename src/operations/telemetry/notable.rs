@@ -75,7 +75,8 @@ impl<S: Subscriber> Layer<S> for NotableEvents {
         let mut seen = Seen::default();
         event.record(&mut seen);
         if NOTABLE.contains(&seen.name.as_str()) || (level < Level::INFO && !seen.name.is_empty()) {
-            let (level, at_ms) = (level.as_str().to_ascii_lowercase(), i64::try_from(clock::unix_ms()).unwrap_or(i64::MAX));
+            let level = level.as_str().to_ascii_lowercase();
+            let at_ms = i64::try_from(clock::unix_ms()).unwrap_or(i64::MAX);
             keep(&mut EVENTS.lock(), NodeEvent { name: seen.name, level, fields: seen.fields, at_ms, times: 1 });
         }
     }

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn full_queue_keeps_the_newest_lines_and_reports_the_rest_once() {
-        let (queue, mut written) = (LineQueue::new(), Vec::new());
+        let queue = LineQueue::new();
+        let mut written = Vec::new();
         let line = |byte| vec![byte; LOG_QUEUE_BYTES_MAX / 2];
         (1..=5).for_each(|byte| queue.push(&line(byte)));
         assert!(!queue.flush(Duration::from_millis(1)), "nothing reads");

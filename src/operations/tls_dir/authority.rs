@@ -39,7 +39,8 @@ pub(super) fn params(common_name: &str, hosts: &[String], not_after: u64) -> Res
     let mut params = CertificateParams::new(hosts).map_err(failed)?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, common_name);
-    (params.not_before, params.not_after) = (at(now().saturating_sub(CERTIFICATE_BACKDATE.as_secs())), at(not_after));
+    params.not_before = at(now().saturating_sub(CERTIFICATE_BACKDATE.as_secs()));
+    params.not_after = at(not_after);
     Ok(params)
 }
 
@@ -55,8 +56,8 @@ pub(super) fn open_issuer(
 ) -> Result<(Issuer<'static, KeyPair>, Certificate), String> {
     let key = KeyPair::from_pem(&tls_dir::read_pem(&folder.join(key_file))?);
     let key = key.map_err(|_| tls_dir::within(folder, &format!("{key_file} is not an unencrypted PKCS #8 key")))?;
-    let (all, public_key) =
-        (tls_dir::certificates(&folder.join(file))?, *blake3::hash(&key.subject_public_key_info()).as_bytes());
+    let all = tls_dir::certificates(&folder.join(file))?;
+    let public_key = *blake3::hash(&key.subject_public_key_info()).as_bytes();
     let own = all.iter().find_map(|der| Some((der, Certificate::parse(der).ok().filter(|it| it.public_key == public_key)?)));
     let (der, own) =
         own.ok_or_else(|| tls_dir::within(folder, &format!("{key_file} is not the key of a certificate in {file}")))?;
@@ -117,8 +118,10 @@ impl Authority {
         let identity = Identity { cluster: self.cluster.clone(), holder };
         let mut params = params(&name, hosts, self.not_after.min(now() + valid_for.as_secs()))?;
         params.subject_alt_names.push(uri(identity.to_string())?);
-        (params.key_usages, params.extended_key_usages) = (vec![Usage::DigitalSignature], purposes);
-        (params.is_ca, params.use_authority_key_identifier_extension) = (IsCa::ExplicitNoCa, true);
+        params.key_usages = vec![Usage::DigitalSignature];
+        params.extended_key_usages = purposes;
+        params.is_ca = IsCa::ExplicitNoCa;
+        params.use_authority_key_identifier_extension = true;
         let key = KeyPair::generate().map_err(failed)?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
         let previous = folder.join(CERTIFICATE).exists().then(|| keep_for_revocation(folder)).transpose()?;

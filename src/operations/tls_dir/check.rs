@@ -25,7 +25,8 @@ pub(crate) fn https(folder: &Path) -> Result<(KeyPair, Findings), String> {
 }
 
 pub(crate) fn client(folder: &Path) -> Result<Findings, String> {
-    let (pair, authorities) = (client::read_pair(folder)?, tls_dir::certificates(&folder.join(AUTHORITIES))?);
+    let pair = client::read_pair(folder)?;
+    let authorities = tls_dir::certificates(&folder.join(AUTHORITIES))?;
     complete(folder, Findings::of_client(pair.as_ref(), &authorities))
 }
 

@@ -52,14 +52,16 @@ pub(crate) fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, String>
 /// # Errors
 /// A file cannot be read, or the two are no valid pair.
 pub fn key_pair(folder: &Path) -> Result<KeyPair, String> {
-    let (certificate, key) = (read_pem(&folder.join(CERTIFICATE))?, read_pem(&folder.join(KEY))?);
+    let certificate = read_pem(&folder.join(CERTIFICATE))?;
+    let key = read_pem(&folder.join(KEY))?;
     KeyPair::from_pem(&certificate, &key).map_err(|problem| within(folder, &problem))
 }
 
 /// # Errors
 /// The folder is not that of a node, or its files do not belong together.
 pub fn of_node(folder: &Path) -> Result<NodeCertificates, String> {
-    let (pair, authorities) = (key_pair(folder)?, certificates(&folder.join(AUTHORITIES))?);
+    let pair = key_pair(folder)?;
+    let authorities = certificates(&folder.join(AUTHORITIES))?;
     NodeCertificates::new(&pair, &authorities).map_err(|problem| within(folder, &problem))
 }
 

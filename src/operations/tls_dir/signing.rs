@@ -45,7 +45,8 @@ pub(crate) fn create(
     let mut params = params(name, &[], root.not_after.min(now() + valid_for.as_secs()))?;
     // Validators of signed documents ask for content commitment, also called non-repudiation.
     params.key_usages = vec![Usage::DigitalSignature, Usage::ContentCommitment];
-    (params.is_ca, params.use_authority_key_identifier_extension) = (IsCa::ExplicitNoCa, true);
+    params.is_ca = IsCa::ExplicitNoCa;
+    params.use_authority_key_identifier_extension = true;
     let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(failed)?;
     let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
     let chain = certificate.pem() + &tls_dir::read_pem(&root_folder.join(ROOT)).map_err(unusable)?;

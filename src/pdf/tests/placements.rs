@@ -103,7 +103,8 @@ fn label_covers_no_signature_or_stamp() {
     assert!(refusal(&annotated("/Subtype/Widget/FT/Sig/Rect[0 0 595 842]"), "").contains("leave no room"));
     for degrees in [0, 90, 180, 270] {
         let first = seal(&Sample::new().page(&format!("/Rotate {degrees}")).table(), &ADDITIONAL).unwrap();
-        let (a, b) = (rect_of(&first), rect_of(&seal(&first, &ADDITIONAL).unwrap()));
+        let a = rect_of(&first);
+        let b = rect_of(&seal(&first, &ADDITIONAL).unwrap());
         assert!(a[2] < b[0] || b[2] < a[0] || a[3] < b[1] || b[3] < a[1], "{a:?} {b:?}");
     }
 }

@@ -59,7 +59,8 @@ fn files_that_need_repair_are_damaged() {
 #[test]
 fn files_that_readers_may_read_in_two_ways_are_damaged() {
     let sample = Sample::new().object(4, "null");
-    let (table, packed) = (sample.table(), sample.packed());
+    let table = sample.table();
+    let packed = sample.packed();
     let padded = |padding: &str| [&table[..], padding.as_bytes()].concat();
     let files = [
         (padded("xref\n0 0\ntrailer\n<</Size 5/Root 1 0 R>>\nstartxref\n9\n"), "end is missing"),

@@ -58,19 +58,24 @@ impl Sample {
 
     /// The file with a cross-reference table.
     pub(super) fn table(&self) -> Vec<u8> {
-        let (mut file, mut table) = (b"%PDF-1.7\n".to_vec(), "xref\n0 1\n0000000000 65535 f \n".to_owned());
+        let mut file = b"%PDF-1.7\n".to_vec();
+        let mut table = "xref\n0 1\n0000000000 65535 f \n".to_owned();
         for (number, text) in &self.objects {
             table += &format!("{number} 1\n{:010} 00000 n \n", append(&mut file, *number, text));
         }
-        let (size, start) = (self.size(), file.len());
+        let size = self.size();
+        let start = file.len();
         write!(file, "{table}trailer\n<</Size {size}/Root 1 0 R{}>>\nstartxref\n{start}\n%%EOF\n", self.trailer).unwrap();
         file
     }
 
     /// The file with all its objects in an object stream, and a cross-reference stream.
     pub(super) fn packed(&self) -> Vec<u8> {
-        let (container, mut file) = (self.size(), b"%PDF-1.7\n".to_vec());
-        let (mut index, mut members, mut rows) = (String::new(), Vec::new(), vec![[0; 4]; container as usize]);
+        let container = self.size();
+        let mut file = b"%PDF-1.7\n".to_vec();
+        let mut index = String::new();
+        let mut members = Vec::new();
+        let mut rows = vec![[0; 4]; container as usize];
         let row = |kind, place: usize, last: usize| {
             let [high, low] = u16::try_from(place).unwrap().to_be_bytes();
             [kind, high, low, u8::try_from(last).unwrap()]

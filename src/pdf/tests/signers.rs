@@ -25,7 +25,8 @@ impl Issued {
     }
 
     fn new(name: &str, issuer: Option<&Self>, change: impl FnOnce(&mut CertificateParams)) -> Self {
-        let (mut params, key) = (CertificateParams::default(), KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap());
+        let mut params = CertificateParams::default();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         params.distinguished_name.push(DnType::CommonName, name);
         params.not_before = date_time_ymd(2020, 1, 1);
         change(&mut params);
@@ -64,7 +65,8 @@ fn chain_is_read_in_any_order_and_as_editors_leave_it() {
     assert!(signature.len() > own.signer(&[&middle]).unwrap().sign(&[7; 32]).len() + 200, "the root is embedded");
     assert_eq!(own.signer(&[&root, &own, &Issued::root("Other"), &middle]).unwrap().sign(&[7; 32]), signature);
 
-    let (key, bag) = (own.key.serialize_pem(), "Bag Attributes\n    localKeyID: 01\nsubject=CN = x\n");
+    let key = own.key.serialize_pem();
+    let bag = "Bag Attributes\n    localKeyID: 01\nsubject=CN = x\n";
     let joined = format!("\u{feff}{}{}\u{feff}{bag}{}{key}", root.pem.trim_end(), own.pem, middle.pem);
     let saved = joined.replace('\n', " \r\n  ");
     assert_eq!(Signer::from_pem(saved.as_bytes(), saved.as_bytes()).unwrap().sign(&[7; 32]), signature);
@@ -74,7 +76,8 @@ fn chain_is_read_in_any_order_and_as_editors_leave_it() {
 fn files_that_do_not_fit_together_are_refused() {
     let root = Issued::root("Root");
     let own = root.issue("Issuer", |_| {});
-    let (pem, key) = (own.pem.as_str(), own.key.serialize_pem());
+    let pem = own.pem.as_str();
+    let key = own.key.serialize_pem();
     let load = |chain: &str, key: &str| Signer::from_pem(chain.as_bytes(), key.as_bytes());
     assert_refused(load(&root.pem, &key), "belongs to none");
     assert_refused(load(pem, pem), "no private key");

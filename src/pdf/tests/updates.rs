@@ -58,7 +58,8 @@ fn form_changes_no_more_than_it_must() {
 #[test]
 fn cross_references_keep_their_kind_and_the_trailer() {
     let sample = Sample::new().object(4, "<<>>").trailer("/Info 4 0 R/ID[<0A><0B>]");
-    let (table, packed) = (update_of(&sample.table()), update_of(&sample.packed()));
+    let table = update_of(&sample.table());
+    let packed = update_of(&sample.packed());
     assert!(table.contains("\nxref\n") && !table.contains("/XRef"));
     assert!(packed.contains("/Type/XRef") && !packed.contains("\nxref\n"));
     assert!([table, packed].iter().all(|update| update.contains("/Info 4 0 R") && update.contains("/ID [<0A><0B>]")));

@@ -94,7 +94,8 @@ impl Payout {
 /// transfers for one payment are doubtful unless the file `is_history`, which lists all there were.
 pub(crate) fn read(file: &Path, mappings: &[Mapping], is_history: bool, notify: Notify) -> Result<Vec<Payout>, String> {
     let mut table = Table::open(file, LAYOUT, mappings, notify)?;
-    let (mut reader, mut payouts) = (Reader::default(), Vec::new());
+    let mut reader = Reader::default();
+    let mut payouts = Vec::new();
     while table.next()? {
         table.adopt(STATUS, status::is_status_heading)?;
         match reader.row(&table)? {
@@ -146,7 +147,8 @@ pub(crate) fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
         }
         let mut arrived = 0;
         for at in rows.iter().copied() {
-            let (reference, is_failure) = (payouts[at].reference.clone(), payouts[at].status.is_failure());
+            let reference = payouts[at].reference.clone();
+            let is_failure = payouts[at].status.is_failure();
             let opposite = results.get(&(reference, !is_failure)).copied().filter(|_| has_result(&payouts[at]));
             // A return follows a success, whereas a failure may also have preceded one.
             let may_be_earlier = |paid: usize| {
@@ -166,8 +168,8 @@ pub(crate) fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
         }
         for at in rows {
             let it = &mut payouts[at];
-            (it.is_replaced, it.alike) =
-                (arrived > 0 && !it.has_arrived(), by_amount.get(&it.amount_idr).map_or(1, HashSet::len));
+            it.is_replaced = arrived > 0 && !it.has_arrived();
+            it.alike = by_amount.get(&it.amount_idr).map_or(1, HashSet::len);
         }
     }
     Ok(())
@@ -220,8 +222,11 @@ impl Reader {
         let amount_idr =
             if status == Status::Paid { Some(self.paid_idr(table)?) } else { table.rupiah(AMOUNT).ok().map(|it| it.1) };
         let time = table.has(TIME).then(|| time_of(table, Zone::Named(chrono_tz::UTC), None).unwrap_or(0..i64::MAX));
-        let (location, link, round) = (table.location(), link.map(|((_, link), _)| link), u32::from(status == Status::Paid));
-        let (counterpart, is_replaced) = (None, false);
+        let location = table.location();
+        let link = link.map(|((_, link), _)| link);
+        let round = u32::from(status == Status::Paid);
+        let counterpart = None;
+        let is_replaced = false;
         Ok(Ok(Payout {
             location,
             gateway,
@@ -262,7 +267,8 @@ impl Reader {
 
 fn payment_name(payment: &str, gateway: &str) -> Option<(String, String)> {
     let (gateway, payment_id) = payment.split_once('/').unwrap_or((gateway, payment));
-    let (gateway, payment_id) = (gateway.trim().to_ascii_lowercase(), payment_id.trim().to_owned());
+    let gateway = gateway.trim().to_ascii_lowercase();
+    let payment_id = payment_id.trim().to_owned();
     (Gateway::new(&gateway).is_ok() && PaymentId::new(&payment_id).is_ok()).then_some((gateway, payment_id))
 }
 
@@ -273,7 +279,8 @@ fn why_no_payout(table: &Table) -> Option<&'static str> {
     }
     let payment = table.raw(PAYMENT);
     let is_named = payment_name(payment, table.raw(GATEWAY)).is_some();
-    let (has_status, has_amount) = (Status::named(table.raw(STATUS)).is_some(), table.rupiah(AMOUNT).is_ok());
+    let has_status = Status::named(table.raw(STATUS)).is_some();
+    let has_amount = table.rupiah(AMOUNT).is_ok();
     let has_label = || payment.is_empty() && !has_status && table.other_cells(&[]).any(|cell| table::is_total(&cell.text));
     if !is_named && (table::is_total(payment) || has_label()) {
         return Some("it is a total");

@@ -146,7 +146,8 @@ impl Doubts {
         if table.is_mapped(STATUS) {
             return Ok(());
         }
-        let (has_status, at) = (table.has(STATUS), table.location());
+        let has_status = table.has(STATUS);
+        let at = table.location();
         let cells = || table.other_cells(used).filter(|cell| !(table.has(DUE_AT) && is_from_refund_list(cell)));
         let next = "name the column of the transfer's result with --column status=HEADING, or add one";
         if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {

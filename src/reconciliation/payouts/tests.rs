@@ -163,7 +163,8 @@ fn assert_doubt(steps: &[Step], part: &str) {
 
 #[test]
 fn failure_undoes_the_transfer_that_has_its_reference() {
-    let (settled, r) = (due().settled("r", 20_000), || "r".to_owned());
+    let settled = due().settled("r", 20_000);
+    let r = || "r".to_owned();
     for status in ["r,failed", "r,reversed"] {
         assert_eq!(steps(&[status], &settled, false), [Step::Undo(r())]);
         assert_eq!(steps(&[status], &due().refunded("r", 20_000), false), [Step::Undo(r())]);

@@ -71,7 +71,8 @@ const IF_CONFIRMED: &str = "if the gateway confirms that the buyer does not have
 
 #[test]
 fn midtrans_payment_is_recorded_only_if_it_cannot_count_twice() {
-    let (second, extended) = ("@-2,Payment,20000,Settlement,u", "@_a,Payment,20000,Settlement,u");
+    let second = "@-2,Payment,20000,Settlement,u";
+    let extended = "@_a,Payment,20000,Settlement,u";
     check(MIDTRANS, &[PAID], &[ours()], &["matches"]);
     check(MIDTRANS, &[PAID, PAID], &[], &["record @"]);
     check(MIDTRANS, &[second], &[ours().at(5)], &["record @-2"]);
@@ -100,7 +101,9 @@ fn midtrans_payment_is_recorded_only_if_it_cannot_count_twice() {
 
 #[test]
 fn second_transaction_of_an_order_id_is_new_money() {
-    let (first, denied, second) = ("@,Payment,20000,Settlement,T1", "@,Payment,20000,Deny,T1", "@,Payment,20000,Settlement,T2");
+    let first = "@,Payment,20000,Settlement,T1";
+    let denied = "@,Payment,20000,Deny,T1";
+    let second = "@,Payment,20000,Settlement,T2";
     let by_first = || ours().alias(&long("T1"));
     let reversed = || by_first().refunded("refund-all", 20_000);
     check(MIDTRANS, &[denied, second], &[reversed()], &["record T2"]);
@@ -124,7 +127,8 @@ fn second_transaction_of_an_order_id_is_new_money() {
 
 #[test]
 fn rows_without_an_id_repeat_each_other_only_at_the_same_time_of_day() {
-    let (paid, later) = ("@,Payment,20000,Settlement,", "2026-11-03 10:20:00,@,Payment,20000,Settlement,");
+    let paid = "@,Payment,20000,Settlement,";
+    let later = "2026-11-03 10:20:00,@,Payment,20000,Settlement,";
     check(MIDTRANS, &[paid, paid], &[ours()], &["matches"]);
     check(MIDTRANS, &[paid, later], &[ours()], &["matches", "DuplicateId"]);
     let refund = "2026-11-03,@,Refund,-5000,Success,t";
@@ -134,7 +138,8 @@ fn rows_without_an_id_repeat_each_other_only_at_the_same_time_of_day() {
 
 #[test]
 fn refund_under_a_shared_order_id_is_that_of_the_duplicate() {
-    let (first, second) = (|| ours().alias(&long("T1")), || paid(&long("midtrans/T2")));
+    let first = || ours().alias(&long("T1"));
+    let second = || paid(&long("midtrans/T2"));
     let with = |refund| ["@,Payment,20000,Settlement,T1", "@,Payment,20000,Settlement,T2", refund];
     for refund in ["@,Refund,-20000,Success,", "@,Refund,-20000,Success,R1"] {
         check(MIDTRANS, &with(refund), &[first(), second().refunded("r", 20_000)], &["matches", "matches"]);
@@ -156,7 +161,8 @@ fn method_is_recorded_from_level_two_on() {
 
 #[test]
 fn returned_money_is_compared_by_amount() {
-    let (whole, partly) = ("@,Payment,20000,Refund,t", "@,Payment,20000,Partial Refund,t");
+    let whole = "@,Payment,20000,Refund,t";
+    let partly = "@,Payment,20000,Partial Refund,t";
     let parts = [partly, "@,Refund,-5000,Partial Refund,t", "@,Refund,Rp(10.000),Partial Refund,t"];
     let next = "resend its notification, or check it at the gateway and run: stampede payment reverse midtrans/@ --kind refund";
     let missing = format!("{next} --amount-idr 10000 --reference ID");
@@ -226,8 +232,10 @@ fn only_a_payment_is_ever_recorded() {
 
 #[test]
 fn chargeback_and_its_reversal_net_out() {
-    let (debit, credit) = ("@,CHARGEBACK,20000,TRANSACTION,DEBIT,R1,", "@,CHARGEBACK,20000,TRANSACTION_REVERSAL,CREDIT,R1,");
-    let (all, named) = ([CREDIT, debit, credit], || wallet().charged_back(&long("dspt-R1")));
+    let debit = "@,CHARGEBACK,20000,TRANSACTION,DEBIT,R1,";
+    let credit = "@,CHARGEBACK,20000,TRANSACTION_REVERSAL,CREDIT,R1,";
+    let all = [CREDIT, debit, credit];
+    let named = || wallet().charged_back(&long("dspt-R1"));
     check(BALANCE, &all, &[wallet()], &["matches"]);
     check(BALANCE, &all, &[], &["record P1"]);
     check(BALANCE, &all, &[named().undone()], &["matches"]);
@@ -249,7 +257,8 @@ fn chargeback_and_its_reversal_net_out() {
 #[test]
 fn xendit_refund_finds_its_payment_by_its_id_or_key() {
     let name = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new(&long("ewc_P1")).unwrap() };
-    let (old, by_key) = (|| wallet().at(5), format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 3)));
+    let old = || wallet().at(5);
+    let by_key = format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 3));
     let refunded = || old().refunded(&long("rfd-R1"), 20_000);
     check(TRANSACTIONS, &[&by_key], &[old()], &["ReversalNotRecorded"]);
     check(TRANSACTIONS, &[&by_key], &[refunded()], &[]);

@@ -57,7 +57,8 @@ fn read_mapped(source: Source, bytes: &[u8], mappings: &[&str]) -> Result<(Entri
     let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text).unwrap()).collect();
     let times = (Zone::parse("WIB")?, Some(DateOrder::Dmy));
     let mut statement = Statement::open(saved(bytes).path(), source, times, &mappings, |_| {})?;
-    let (mut entries, mut progress) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut progress = 0;
     while let Some(Line { order, entry, .. }) = statement.next()? {
         assert!(std::mem::replace(&mut progress, statement.table.bytes_read()) <= progress);
         entries.push((order, entry));

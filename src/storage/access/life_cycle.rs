@@ -75,7 +75,8 @@ impl AccessState {
     fn revoke_name(&mut self, revoked: RevokedName, now: LedgerTime) -> Result<(), AccessRefusal> {
         // The leader's own clock, from which the command has its time, may be slow.
         let until = revoked.valid_from_until.max(LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS)));
-        let (found, names) = (self.life_cycles.find(&revoked.holder), &mut self.life_cycles.revoked_names);
+        let found = self.life_cycles.find(&revoked.holder);
+        let names = &mut self.life_cycles.revoked_names;
         match found {
             Ok(index) => names[index].valid_from_until = names[index].valid_from_until.max(until),
             Err(_) if names.len() >= REVOKED_NAMES_MAX => return Err(AccessRefusal::KeysFull),
@@ -134,13 +135,15 @@ mod tests {
 
     #[test]
     fn expired_key_makes_room_and_a_repeat_cannot_change_the_expiry() {
-        let (mut state, desk) = (AccessState::default(), holder(Role::Clerk, "desk"));
+        let mut state = AccessState::default();
+        let desk = holder(Role::Clerk, "desk");
         let mut apply = |change, now| state.apply(change, LedgerTime(now));
         assert!((0..API_KEYS_MAX).all(|number| apply(create(number, desk, 1_000 - number as u64), 5).is_ok()));
         assert_eq!(apply(create(0, desk, 1_000), 6), Ok(()));
         let for_good = AccessChange::CreateKey { id: id(0), secret: [1; 32], holder: desk };
         assert_eq!([apply(create(0, desk, 2_000), 6), apply(for_good, 6)], [Err(AccessRefusal::KeyIdReused); 2]);
-        let (last, first_expiry) = (API_KEYS_MAX - 1, 1_001 - API_KEYS_MAX as u64);
+        let last = API_KEYS_MAX - 1;
+        let first_expiry = 1_001 - API_KEYS_MAX as u64;
         apply(LifeCycleChange::RecordKeyUse { id: id(last), at: LedgerTime(6) }.into(), 6).unwrap();
         assert_eq!(apply(create(API_KEYS_MAX, desk, 9_000), first_expiry - 1), Err(AccessRefusal::KeysFull));
         assert_eq!(apply(create(API_KEYS_MAX, desk, 9_000), first_expiry), Ok(()));
@@ -161,7 +164,8 @@ mod tests {
 
     #[test]
     fn revoked_name_takes_its_own_keys_and_its_time_only_rises() {
-        let (mut state, shop) = (AccessState::default(), holder(Role::Portal, "shop"));
+        let mut state = AccessState::default();
+        let shop = holder(Role::Portal, "shop");
         let holders = [shop, shop.with_accounts(Some("web-")).unwrap(), holder(Role::Clerk, "shop"), holder(Role::Portal, "s")];
         holders.into_iter().enumerate().for_each(|(number, it)| state.apply(create(number, it, 9_000), LedgerTime(1)).unwrap());
         let margin = REVOKED_NAME_MARGIN_MS;
@@ -177,7 +181,8 @@ mod tests {
 
     #[test]
     fn revoked_names_are_bounded_and_none_is_forgotten() {
-        let (mut state, name) = (AccessState::default(), |number| holder(Role::Clerk, &format!("n{number}")));
+        let mut state = AccessState::default();
+        let name = |number| holder(Role::Clerk, &format!("n{number}"));
         assert!((0..REVOKED_NAMES_MAX).all(|number| state.apply(revoke(name(number), 0), LedgerTime(1)).is_ok()));
         let one_more = revoke(name(REVOKED_NAMES_MAX), 0);
         assert_eq!([state.apply(one_more, LedgerTime(2)), state.check_applied(one_more)], [Err(AccessRefusal::KeysFull); 2]);

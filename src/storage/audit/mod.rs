@@ -125,7 +125,8 @@ mod tests {
     fn follow(mut chain: Chain, records: &[&Vec<u8>]) -> Result<AuditHash, StorageError> {
         let mut unread = chain;
         for record in records {
-            let (read, passed) = (chain.follow(record), unread.follow_unread(record));
+            let read = chain.follow(record);
+            let passed = unread.follow_unread(record);
             // Corruption inside a record is detected by decoding it, or by the next link.
             assert!(read.is_err() || passed.is_ok(), "{passed:?}");
             read?;

@@ -59,7 +59,8 @@ pub(super) fn caller_from_proto(caller: &proto::Caller) -> Result<Caller, Storag
 }
 
 pub(super) fn key_to_proto(id: KeyId, secret: &[u8; 32], holder: &Caller) -> proto::CreateKey {
-    let (key_id, secret_blake3) = (Bytes::copy_from_slice(&id), Bytes::copy_from_slice(secret));
+    let key_id = Bytes::copy_from_slice(&id);
+    let secret_blake3 = Bytes::copy_from_slice(secret);
     proto::CreateKey { key_id, secret_blake3, holder: Some(caller_to_proto(holder)) }
 }
 
@@ -114,7 +115,8 @@ pub(super) fn state_from_proto(record: &proto::ClusterRecord) -> Result<AccessSt
     };
     for record in &record.keys {
         let (id, secret, holder) = key_from_proto(required(KEY, "key", record.key.as_ref())?)?;
-        let (created_at, revoked_at) = (LedgerTime(record.created_at_ms), record.revoked_at_ms.map(LedgerTime));
+        let created_at = LedgerTime(record.created_at_ms);
+        let revoked_at = record.revoked_at_ms.map(LedgerTime);
         state.keys.insert(id, ApiKey { secret, holder, created_at, revoked_at });
         state.life_cycles.expiries.extend(record.expires_at_ms.map(|at| (id, LedgerTime(at))));
         state.life_cycles.last_uses.extend(record.last_used_at_ms.map(|at| (id, LedgerTime(at))));

@@ -108,7 +108,8 @@ fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {
 /// command.
 fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, StorageError> {
     let batch = CommandBatch::decode(audited.batch)?;
-    let (asked, answered) = (batch.commands.len(), audited.replies.len());
+    let asked = batch.commands.len();
+    let answered = audited.replies.len();
     if asked != answered {
         return Err(corrupt(WHAT, format_args!("has {answered} replies to {asked} commands")));
     }

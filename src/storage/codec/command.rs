@@ -196,7 +196,8 @@ pub(super) fn record_from_proto(
 ) -> Result<(PaymentName, OrderId, Rupiah, PaymentDetails), StorageError> {
     let what = "RecordPayment command";
     let payment = payment_name(what, &command.gateway, &command.payment_id)?;
-    let (order, amount) = (order_id(what, &command.order_id)?, paid_amount(what, command.amount_idr)?);
+    let order = order_id(what, &command.order_id)?;
+    let amount = paid_amount(what, command.amount_idr)?;
     let exclusive_id = (!command.exclusive_id.is_empty()).then(|| PaymentId::new(&command.exclusive_id));
     let details = PaymentDetails {
         fee: Rupiah::from_idr(command.fee_idr),

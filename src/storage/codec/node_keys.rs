@@ -56,7 +56,8 @@ mod tests {
     #[test]
     fn stored_forms_are_fixed_and_read_back() {
         let presented = NodeKeyChange { public_key: [7; 32], expires_at: LedgerTime(9), presented_by: Some(3) };
-        let (mut keys, key_and_expiry) = (NodeKeys::default(), format!("0a20{}1009", "07".repeat(32)));
+        let mut keys = NodeKeys::default();
+        let key_and_expiry = format!("0a20{}1009", "07".repeat(32));
         for (change, rest) in [(presented, "1803"), (NodeKeyChange { presented_by: None, ..presented }, "")] {
             let stored = change_to_proto(&change);
             assert_eq!(hex::encode(stored.encode_to_vec()), format!("{key_and_expiry}{rest}"));

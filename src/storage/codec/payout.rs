@@ -31,7 +31,8 @@ pub(super) fn obstacle(what: &str, name: &str) -> Result<Obstacle, StorageError>
 }
 
 pub(super) fn settlement_to_proto(settled: &Settlement) -> proto::Settlement {
-    let (reference, place) = (settled.reference.to_string(), Some(place_to_proto(settled.place)));
+    let reference = settled.reference.to_string();
+    let place = Some(place_to_proto(settled.place));
     proto::Settlement { reference, place, at_ms: settled.at.0 }
 }
 
@@ -125,14 +126,16 @@ fn attempt_from_proto(attempt: &proto::Attempt) -> Result<Attempt, StorageError>
 
 pub(super) fn policy_to_proto(policy: &RefundPolicy) -> proto::RefundPolicy {
     let RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap, second_clerk_above } = *policy;
-    let (daily_cap_idr, second_clerk_above_idr) = (daily_cap.as_idr(), second_clerk_above.map(Rupiah::as_idr));
+    let daily_cap_idr = daily_cap.as_idr();
+    let second_clerk_above_idr = second_clerk_above.map(Rupiah::as_idr);
     proto::RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap_idr, second_clerk_above_idr }
 }
 
 pub(super) fn policy_from_proto(policy: &proto::RefundPolicy) -> RefundPolicy {
     let proto::RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap_idr, second_clerk_above_idr } =
         *policy;
-    let (daily_cap, second_clerk_above) = (Rupiah::from_idr(daily_cap_idr), second_clerk_above_idr.map(Rupiah::from_idr));
+    let daily_cap = Rupiah::from_idr(daily_cap_idr);
+    let second_clerk_above = second_clerk_above_idr.map(Rupiah::from_idr);
     RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap, second_clerk_above }
 }
 

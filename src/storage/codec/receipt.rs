@@ -157,12 +157,16 @@ impl<'a> Reader<'a> {
 
     /// Reads everything before the tags, so the result has no keys yet.
     fn parts(&mut self) -> Option<Receipt> {
-        let ([parts], sale) = (self.bytes::<1>()?, self.sale()?);
+        let [parts] = self.bytes::<1>()?;
+        let sale = self.sale()?;
         if parts & !(HAS_REFERENCE | HAS_SEAL) != HAS_STAMPING {
             return (parts == 0).then_some(Receipt { sale, stamping: None, seal: None, keys: Vec::new() });
         }
-        let (order, document) = (sale.order, DocumentDigest::from_bytes(self.bytes()?));
-        let (series, number, at) = (self.series()?, StampNumber::new(self.number()?).ok()?, LedgerTime(self.number()?));
+        let order = sale.order;
+        let document = DocumentDigest::from_bytes(self.bytes()?);
+        let series = self.series()?;
+        let number = StampNumber::new(self.number()?).ok()?;
+        let at = LedgerTime(self.number()?);
         let reference = if parts & HAS_REFERENCE == 0 { None } else { Some(DocumentRef::new(self.name()?).ok()?) };
         let file = if parts & HAS_SEAL == 0 { None } else { Some(DocumentDigest::from_bytes(self.bytes()?)) };
         let stamping = Some(LostStamping { order, document, series, number, at, reference });
@@ -170,11 +174,13 @@ impl<'a> Reader<'a> {
     }
 
     fn sale(&mut self) -> Option<LostSale> {
-        let (order, series) = (OrderId::from_bytes(self.bytes()?), self.series()?);
+        let order = OrderId::from_bytes(self.bytes()?);
+        let series = self.series()?;
         let first = StampNumber::new(self.number()?).ok()?;
         let serials = SerialRange { series, first, quantity: Quantity::new(u32::from_be_bytes(self.bytes()?)).ok()? };
         StampNumber::new(serials.numbers().last()?).ok()?;
-        let (amount, fee) = (Rupiah::payment(self.number()?.try_into().ok()?).ok()?, Rupiah::from_idr(self.number()?));
+        let amount = Rupiah::payment(self.number()?.try_into().ok()?).ok()?;
+        let fee = Rupiah::from_idr(self.number()?);
         let account = Some(self.name()?).filter(|name| !name.is_empty()).map(AccountId::new).transpose().ok()?;
         let payment = PaymentName { gateway: Gateway::new(self.name()?).ok()?, payment_id: PaymentId::new(self.name()?).ok()? };
         let exclusive_id = Some(self.name()?).filter(|name| !name.is_empty()).map(PaymentId::new).transpose().ok()?;
@@ -193,8 +199,10 @@ mod tests {
     const KEYS: [SerialKey; 2] = [SerialKey::from_bytes([1; 32]), SerialKey::from_bytes([2; 32])];
 
     fn parts() -> (LostSale, LostStamping) {
-        let (order, id) = (OrderId::from_bytes([7; 16]), |id| PaymentId::new(id).unwrap());
-        let (first, number) = (StampNumber::new(40).unwrap(), StampNumber::new(900).unwrap());
+        let order = OrderId::from_bytes([7; 16]);
+        let id = |id| PaymentId::new(id).unwrap();
+        let first = StampNumber::new(40).unwrap();
+        let number = StampNumber::new(900).unwrap();
         let sale = LostSale {
             order,
             account: Some(AccountId::new("buyer").unwrap()),
@@ -208,7 +216,8 @@ mod tests {
                 method: None,
             },
         };
-        let (document, series) = (DocumentDigest::from_bytes([9; 32]), SeriesCode::new("B24").unwrap());
+        let document = DocumentDigest::from_bytes([9; 32]);
+        let series = SeriesCode::new("B24").unwrap();
         (sale, LostStamping { order, document, series, number, at: LedgerTime(1_725_498_000_000), reference: None })
     }
 
@@ -234,15 +243,16 @@ mod tests {
 
     #[test]
     fn reference_and_seal_follow_the_stamping() {
-        let ((sale, plain), file) = (parts(), DocumentDigest::from_bytes([5; 32]));
+        let (sale, plain) = parts();
+        let file = DocumentDigest::from_bytes([5; 32]);
         let referenced = LostStamping { reference: Some(DocumentRef::new("INV/7").unwrap()), ..plain };
         let bytes_of = |text: &str| URL_SAFE_NO_PAD.decode(&text[PREFIX.len()..]).unwrap();
         let common = bytes_of(&encode((&sale, &KEYS[0]), Some((&plain, &KEYS[1]))));
         let common = &common[1..common.len() - 2 * RECEIPT_TAG_BYTES];
         for (parts, stamping, sealed) in [(3, referenced, None), (5, plain, Some(file)), (7, referenced, Some(file))] {
             let text = encode_with_seal((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])), sealed);
-            let (reference, seal) =
-                (stamping.reference.map_or(&[][..], |_| b"\x05INV/7"), sealed.map_or(&[][..], |_| &[5; 32]));
+            let reference = stamping.reference.map_or(&[][..], |_| b"\x05INV/7");
+            let seal = sealed.map_or(&[][..], |_| &[5; 32]);
             let bytes = bytes_of(&text);
             assert_eq!(bytes[..bytes.len() - 2 * RECEIPT_TAG_BYTES], [&[parts][..], common, reference, seal].concat());
             let seal =
@@ -255,7 +265,8 @@ mod tests {
     #[test]
     fn altered_or_shortened_receipt_is_refused() {
         let (sale, stamping) = parts();
-        let (sale, referenced) = ((&sale, &KEYS[0]), LostStamping { reference: DocumentRef::new("INV/7").ok(), ..stamping });
+        let sale = (&sale, &KEYS[0]);
+        let referenced = LostStamping { reference: DocumentRef::new("INV/7").ok(), ..stamping };
         let sealed = encode_with_seal(sale, Some((&referenced, &KEYS[1])), Some(DocumentDigest::from_bytes([5; 32])));
         for text in [encode(sale, None), encode(sale, Some((&stamping, &KEYS[1]))), sealed] {
             assert!(decode(&text, &both_keys()).is_ok());

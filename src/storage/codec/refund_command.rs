@@ -61,7 +61,9 @@ fn step_to_proto(action: &RefundStep) -> Kind {
         }),
         RefundStep::RecordPayout { number, paid, reference } => {
             let (link, amount) = paid.link_and_amount();
-            let (number, reference, amount) = (*number, reference.to_string(), Some(stated_to_proto(amount)));
+            let number = *number;
+            let reference = reference.to_string();
+            let amount = Some(stated_to_proto(amount));
             Kind::RecordPayout(step::RecordPayout { number, link, reference, amount })
         }
     }

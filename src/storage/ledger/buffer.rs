@@ -96,10 +96,12 @@ impl Writes {
         new.sort_by_key(|number| self.key(*number));
         sorted.resize(unmoved + new.len(), 0);
         for (rank, number) in new.into_iter().enumerate().rev() {
-            let (old, is_lower) = (&sorted[..unmoved], |old: &u32| self.key(*old) <= self.key(number));
+            let old = &sorted[..unmoved];
+let is_lower = |old: &u32| self.key(*old) <= self.key(number);
             let at = if old.last().is_none_or(is_lower) { unmoved } else { old.partition_point(is_lower) };
             sorted.copy_within(at..unmoved, at + rank + 1);
-            (sorted[at + rank], unmoved) = (number, at);
+            sorted[at + rank] = number;
+            unmoved = at;
         }
     }
 }
@@ -145,7 +147,8 @@ impl WriteBuffer {
 
     fn write(&self, kind: Kind, key: &[u8], value: &[u8]) {
         let Writes { bytes, list, newest, highest, of_table } = &mut *self.writes.write();
-        let (number, table) = (narrow(list.len()), usize::from(key[0]));
+        let number = narrow(list.len());
+        let table = usize::from(key[0]);
         let mut previous = number;
         if keys::has_look_ups(key[0]) {
             let hash = self.hash(key);
@@ -158,7 +161,8 @@ impl WriteBuffer {
                 Entry::Vacant(entry) => drop(entry.insert((hash, number))),
             }
         }
-        let (key_start, value_start) = (narrow(bytes.len()), narrow(bytes.len() + key.len()));
+        let key_start = narrow(bytes.len());
+        let value_start = narrow(bytes.len() + key.len());
         bytes.extend_from_slice(key);
         bytes.extend_from_slice(value);
         list.push(Write { key_start, value_start, end: narrow(bytes.len()), previous, kind });
@@ -166,7 +170,8 @@ impl WriteBuffer {
     }
 
     fn with_sorted<T>(&self, table: usize, read: impl FnOnce(&Writes, &[u32]) -> T) -> T {
-        let (mut sorted, count) = (self.sorted[table].lock(), self.writes.read().of_table[table].len());
+        let mut sorted = self.sorted[table].lock();
+        let count = self.writes.read().of_table[table].len();
         while sorted.len() < count {
             self.writes.read().sort(table, count.min(sorted.len() + limits::LEDGER_SORT_STEP_KEYS), &mut sorted);
         }
@@ -179,11 +184,13 @@ impl WriteBuffer {
         table: u8,
         mut visit: impl FnMut(&[u8], Option<&[u8]>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let (table, mut sorted) = (usize::from(table), self.sorted[usize::from(table)].lock().clone());
+        let table = usize::from(table);
+let mut sorted = self.sorted[table].lock().clone();
         let writes = self.writes.read();
         writes.sort(table, writes.of_table[table].len(), &mut sorted);
         for versions in sorted.chunk_by(|one, next| writes.key(*one) == writes.key(*next)) {
-            let (oldest, newest) = (versions[0], versions[versions.len() - 1]);
+            let oldest = versions[0];
+            let newest = versions[versions.len() - 1];
             let value = writes.value(newest);
             if value.is_some() || writes.list[oldest as usize].kind != Kind::Insert {
                 visit(writes.key(newest), value)?;
@@ -215,7 +222,8 @@ impl BufferView {
     /// must not use the buffer.
     pub(super) fn find<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<Option<T>> {
         assert!(keys::has_look_ups(key[0]), "table {} is read only by range", key[0]);
-        let (table, writes) = (usize::from(key[0]), self.buffer.writes.read());
+        let table = usize::from(key[0]);
+        let writes = self.buffer.writes.read();
         writes.highest[table].filter(|highest| key <= writes.key(*highest))?;
         let hash = self.buffer.hash(key);
         let mut number = writes.newest[table].find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?.1;
@@ -265,7 +273,9 @@ mod tests {
     #[test]
     fn every_view_answers_like_a_map_of_its_writes() {
         let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let (live, mut model, mut views) = (BufferView::live(WriteBuffer::default()), BTreeMap::new(), Vec::new());
+        let live = BufferView::live(WriteBuffer::default());
+        let mut model = BTreeMap::new();
+        let mut views = Vec::new();
         for step in 0..1_500_u32 {
             let [key, one, other] = [(); 3].map(|()| vec![rng.random_range(3..6), rng.random_range(0..60)]);
             let value = rng.random_bool(0.7).then(|| step.to_be_bytes().to_vec());
@@ -280,7 +290,8 @@ mod tests {
             }
             let (view, model) = &views[rng.random_range(0..views.len())];
             assert_eq!(view.find(&one, <[u8]>::to_vec), model.get(&one).cloned());
-            let (start, end) = (one.clone().min(other.clone()), one.max(other));
+            let start = one.clone().min(other.clone());
+            let end = one.max(other);
             let expected = || model.range(start.clone()..end.clone()).map(|(key, value)| (key.clone(), value.clone()));
             assert_eq!(view.first_in(&start[..]..&end[..]), expected().next());
             if start[0] == end[0] {

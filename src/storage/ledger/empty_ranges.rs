@@ -45,7 +45,8 @@ impl EmptyRanges {
 /// Stays within the key's table, because a neighbouring index may begin with many tombstones.
 fn range_around(db: &impl ReadSource, key: &[u8]) -> Result<Range<Vec<u8>>, rocksdb::Error> {
     let tag_at = if key[0] == Table::Drills as u8 { keys::DRILL_PREFIX_BYTES } else { 0 };
-    let (table_start, table_end) = (key[..=tag_at].to_vec(), [&key[..tag_at], &[key[tag_at] + 1]].concat());
+    let table_start = key[..=tag_at].to_vec();
+    let table_end = [&key[..tag_at], &[key[tag_at] + 1]].concat();
     let mut cursor = db.cursor(range_options(table_start.clone(), table_end.clone()));
     cursor.seek_for_prev(key);
     cursor.status()?;
@@ -64,7 +65,8 @@ mod tests {
     #[test]
     fn range_reaches_to_the_stored_neighbours_even_below_a_random_id() {
         let dir = tempfile::tempdir().unwrap();
-        let (db, mut empty) = (DB::open_default(dir.path()).unwrap(), EmptyRanges::default());
+        let db = DB::open_default(dir.path()).unwrap();
+        let mut empty = EmptyRanges::default();
         for key in [[3, 10], [3, 200], [4, 0]] {
             db.put(key, b"record").unwrap();
         }

@@ -21,7 +21,10 @@ pub(super) fn write_entry(
     refunds_due: &mut RefundsDue,
 ) -> Result<(), StorageError> {
     crash_point::reach("ledger.apply.before_write");
-    let (buffer, mut record, mut last, mut result) = (store.buffer(), EncodedRecord::default(), Vec::new(), Ok(()));
+    let buffer = store.buffer();
+    let mut record = EncodedRecord::default();
+    let mut last = Vec::new();
+    let mut result = Ok(());
     let mut secondary = IndexWriter::default();
     overlay.finish(|edit| {
         record.encode(&edit.after);
@@ -60,7 +63,8 @@ pub(super) fn write_entry(
 /// What is added to `last` must be written after all edits, because an entry may free an alias and
 /// give it to another payment.
 fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecord>) {
-    let (before, (drill, after)) = (edit.before.as_ref().map(|change| change.in_ledger().1), edit.after.in_ledger());
+    let before = edit.before.as_ref().map(|change| change.in_ledger().1);
+    let (drill, after) = edit.after.in_ledger();
     let here = |key| keys::in_ledger(drill, key);
     match before {
         Some(Change::Refund(refund)) if refund.settled.is_none() => buffer.delete(&here(keys::refund_due(refund.due))),

@@ -45,7 +45,8 @@ impl RocksView {
         if self.ledger_time_at(applied)? < time {
             return Ok(applied + 1);
         }
-        let (mut low, mut high) = (0, applied);
+        let mut low = 0;
+        let mut high = applied;
         while low < high {
             let middle = low.midpoint(high);
             (low, high) = if self.ledger_time_at(middle)? < time { (middle + 1, high) } else { (low, middle) };
@@ -85,7 +86,8 @@ pub(super) fn audit_record_in_checkpoint(dir: &Path, index: u64) -> Result<Optio
 pub(super) fn audit_page(source: &impl ReadSource, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
     let mut cursor = Records::real(source).scan(keys::audit(from), Table::Audit.end());
     cursor.seek_to_first();
-    let (mut page, mut bytes) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut bytes = 0;
     let mut indexes = from..;
     while bytes < limits::AUDIT_PAGE_BYTES
         && let Some((key, value)) = cursor.item()

@@ -52,7 +52,8 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let (start, end) = keys::of_account(Table::PlacedOrders, account);
-        let (mut cursor, mut ids) = (self.records().scan(start, end), Vec::new());
+        let mut cursor = self.records().scan(start, end);
+        let mut ids = Vec::new();
         cursor.seek_to_first();
         while let Some(id) = cursor.value() {
             if ids.len() == limits::LIST_IDS_SORTED_MAX {
@@ -139,7 +140,8 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn gateways(&self, limit: usize) -> Result<Vec<Gateway>, StorageError> {
-        let (mut found, mut from) = (Vec::new(), Table::Payments.start().to_vec());
+        let mut found = Vec::new();
+        let mut from = Table::Payments.start().to_vec();
         while found.len() < limit
             && let Some(first) =
                 self.records().range(from, Table::Payments.end()).read_first(|_, value| decode_payment(value))?
@@ -166,7 +168,8 @@ impl RocksView {
     /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
     pub(crate) fn accounts_starting_with(&self, prefix: &AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
         let mut from = [&Table::PlacedOrders.start(), prefix.as_str().as_bytes()].concat();
-        let (end, mut found) = ([&from[..], &[u8::MAX]].concat(), Vec::new());
+        let end = [&from[..], &[u8::MAX]].concat();
+        let mut found = Vec::new();
         let account_of = |key: &[u8], _: &[u8]| {
             let id = key[1..].split(|byte| *byte == b'/').next().unwrap_or_default();
             AccountId::new(&String::from_utf8_lossy(id))
@@ -200,7 +203,8 @@ impl RocksView {
         range: &(Vec<u8>, Vec<u8>),
         pick: impl Fn(&[u8]) -> Result<Option<R>, StorageError>,
     ) -> Result<Vec<R>, StorageError> {
-        let (mut records, mut next) = (Vec::new(), Some(Vec::new()));
+        let mut records = Vec::new();
+        let mut next = Some(Vec::new());
         while let Some(from) = next {
             let page = self.page(range.clone(), &from, usize::MAX, |_, value| pick(value))?;
             records.extend(page.records);

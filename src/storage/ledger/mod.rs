@@ -262,7 +262,8 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn audit_record(&self, snapshot: Option<&RocksSnapshot>, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
-        let (snapshot, view) = (snapshot.cloned(), self.view());
+        let snapshot = snapshot.cloned();
+        let view = self.view();
         let read = move || match snapshot {
             Some(snapshot) => history::audit_record_in_checkpoint(&snapshot.dir(), index),
             None => view.audit_record(index),

@@ -27,7 +27,8 @@ pub(super) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Resul
     if commands.len() < limits::PREFETCH_COMMANDS_MIN {
         return Ok(());
     }
-    let (mut wanted, mut paid) = (Vec::with_capacity(3 * commands.len()), Vec::new());
+    let mut wanted = Vec::with_capacity(3 * commands.len());
+    let mut paid = Vec::new();
     for (drill, command) in commands {
         let mut want = |key| wanted.push(keys::in_ledger(drill, key));
         match (command.action(), command.action().as_stamp()) {

@@ -25,7 +25,8 @@ pub struct DueTotal {
 impl RefundsDue {
     /// Computes the totals by reading every refund that is due.
     pub(super) fn count(source: &Records<'_, impl ReadSource>, passed: &Watermarks) -> Result<Self, StorageError> {
-        let (mut counted, mut after) = (Self::default(), None);
+        let mut counted = Self::default();
+        let mut after = None;
         loop {
             let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, passed)?;
             page.iter().for_each(|refund| counted.add(refund));

@@ -154,7 +154,8 @@ fn add_ledger(digest: &mut StateDigest, records: &Records<'_, impl ReadSource>) 
 
 /// Returns the drills that have a ledger, with one seek for each.
 pub(super) fn all_drills(source: &impl ReadSource) -> Result<Vec<DrillId>, StorageError> {
-    let (mut drills, mut from) = (Vec::new(), Table::Drills.start().to_vec());
+    let mut drills = Vec::new();
+    let mut from = Table::Drills.start().to_vec();
     loop {
         let mut cursor = Records::real(source).scan(from, Table::Drills.end());
         cursor.seek_to_first();

@@ -427,7 +427,8 @@ pub(super) fn holder(
     // Ranges do not overlap, so only the last one that starts at or before the number can contain
     // it.
     let found = source.range(first_of_series, keys::successor(&keys::holder(series, number))).read_last(|key, value| {
-        let (first, (id, quantity)) = (keys::decode_holder_first(key)?, keys::decode_holder_value(value)?);
+        let first = keys::decode_holder_first(key)?;
+        let (id, quantity) = keys::decode_holder_value(value)?;
         Ok((number.get() - first < u64::from(quantity)).then_some(id))
     });
     found?.unwrap_or(Ok(None))

@@ -97,7 +97,8 @@ fn is_joint(entry: &CommittedEntry) -> bool {
 fn load(generation: Generation) -> Result<(WriteBehind, PublishedState), StorageError> {
     let meta = view::stored_meta(&generation)?;
     rebuild::complete(&generation, &meta)?;
-    let (store, passed) = (WriteBehind::new(&Arc::new(generation)), Watermarks::default());
+    let store = WriteBehind::new(&Arc::new(generation));
+    let passed = Watermarks::default();
     let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
     Ok((store, state))
@@ -193,7 +194,8 @@ impl Worker {
     }
 
     fn drills_with_expired(&self, now: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
-        let (view, mut found) = (RocksView::new(self.published.load_full()), Vec::new());
+        let view = RocksView::new(self.published.load_full());
+        let mut found = Vec::new();
         let mut cursor = view.records().range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
         cursor.seek_to_first();
         while let Some(key) = cursor.key() {
@@ -309,7 +311,8 @@ impl Worker {
         self.unless_failed(|worker| store.generation().make_current(&worker.ledger_dir, before_rename))?;
         crash_point::reach("snapshot.install.after_switch");
         std::mem::replace(&mut self.store, store).generation().retire();
-        (self.meta, self.refunds_due) = (next.meta.clone(), next.refunds_due);
+        self.meta = next.meta.clone();
+        self.refunds_due = next.refunds_due;
         self.published.store(Arc::new(next));
         reset_digests(&self.recent_digests, &self.meta);
         self.snapshots.adopt(snapshot)?;
@@ -325,7 +328,8 @@ impl Worker {
         remove_dir(&dir)?;
         snapshot.copy_to(&dir)?;
         let generation = Generation::open(&self.ledger_dir, number, self.store.generation().memory)?;
-        let (stored, promised) = (view::stored_meta(&generation)?, snapshot.meta());
+        let stored = view::stored_meta(&generation)?;
+        let promised = snapshot.meta();
         if stored != *promised {
             let cause = format!(
                 "the manifest has digest {}, but the ledger stores other metadata, with {}",

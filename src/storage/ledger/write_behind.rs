@@ -92,7 +92,8 @@ impl WriteBehind {
 
     /// Reads those of `keys` that need the database, in one call.
     pub(super) fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
-        let (mut empty, mut cache) = (self.empty.borrow_mut(), self.cache.borrow_mut());
+        let mut empty = self.empty.borrow_mut();
+        let mut cache = self.cache.borrow_mut();
         keys.retain(|key| !empty.contains(key) && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none()));
         let values = self.layers.find_all_flushed(&keys)?;
         let cache = cache.as_mut().expect("an apply has started the cache");
@@ -119,7 +120,8 @@ impl WriteBehind {
         then: impl FnOnce(&Generation, Result<(), StorageError>) -> Result<(), StorageError> + Send + 'static,
     ) -> Result<(), StorageError> {
         self.finish_flush()?;
-        let (generation, full) = (Arc::clone(self.generation()), Arc::clone(&self.layers.buffers[0].buffer));
+        let generation = Arc::clone(self.generation());
+        let full = Arc::clone(&self.layers.buffers[0].buffer);
         if full.size_bytes() > 0 {
             full.put(&keys::META, &encode_meta(meta));
             rebuild::mark_complete(&full, meta);
@@ -175,7 +177,8 @@ impl ReadSource for WriteBehind {
     }
 
     fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
-        let (mut empty, mut cache) = (self.empty.borrow_mut(), self.cache.borrow_mut());
+        let mut empty = self.empty.borrow_mut();
+        let mut cache = self.cache.borrow_mut();
         if let Some(cached) = cache.as_ref().and_then(|cache| cache.get(key)) {
             return Ok(cached.as_deref().map(read));
         }

@@ -134,13 +134,15 @@ impl Syncer {
         let (stop, stopped) = channel();
         let run = move || {
             let Some(MarkFile { written, failure, .. }) = &mark.file else { return };
-            let (mut synced_at, mut is_running) = (Instant::now(), true);
+            let mut synced_at = Instant::now();
+            let mut is_running = true;
             while is_running {
                 is_running = stopped.recv_timeout(limits::MARK_WRITE_INTERVAL) == Err(RecvTimeoutError::Timeout);
                 let mut result = mark.write();
                 let is_due = !is_running || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL >= limits::MARK_SYNC_INTERVAL;
                 if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().1, true) {
-                    (synced_at, result) = (Instant::now(), mark.sync());
+                    synced_at = Instant::now();
+                    result = mark.sync();
                 }
                 if let Err(error) = result {
                     return drop(failure.set(error));

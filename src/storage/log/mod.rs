@@ -98,7 +98,9 @@ impl OpenedLog {
     }
 
     fn start_writer(self, mark: Mark, integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>) -> Result<RocksLog, StorageError> {
-        let (db, mark, times) = (Arc::new(self.db), Arc::new(mark), Arc::<LogLatencies>::default());
+        let db = Arc::new(self.db);
+        let mark = Arc::new(mark);
+        let times = Arc::<LogLatencies>::default();
         let (queue, jobs) = sync_channel(limits::LOG_QUEUE_WRITES_MAX);
         let _syncer = Syncer::start(Arc::clone(&mark))?;
         let writer = Writer::new(Arc::clone(&db), &self.state, Arc::clone(&mark), Arc::clone(&times))?;

@@ -66,7 +66,9 @@ impl std::fmt::Display for BadTail {
 pub(in crate::storage) fn check_droppable(tail: Option<&BadTail>) -> Result<(), OpenError> {
     let Some(tail) = tail else { return Ok(()) };
     tail.check_is_unfinished()?;
-    let (file, offset, bytes) = (tail.file.display(), tail.offset, tail.bytes.len());
+    let file = tail.file.display();
+    let offset = tail.offset;
+    let bytes = tail.bytes.len();
     tracing::warn!(event = "log_tail_dropped", %file, offset, bytes, "dropping an unfinished write at the end of the log");
     Ok(())
 }

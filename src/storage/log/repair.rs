@@ -62,7 +62,8 @@ impl LogRepair {
         let tail = find_bad_tail(&dir)?;
         tail.as_ref().map_or(Ok(()), BadTail::check_is_last_write)?;
         let damaged = tail.filter(|tail| tail.kind == Tail::DamagedLast).map(|tail| DamagedWrite::new(tail, path));
-        let (kept, mark) = (verify_rest(&dir)?, mark::read(path)?.unwrap_or_default());
+        let kept = verify_rest(&dir)?;
+        let mark = mark::read(path)?.unwrap_or_default();
         let lost = mark.missing_from(&kept);
         if let (None, Some(lost)) = (&damaged, &lost) {
             return Err(corrupt("log", lost));
@@ -96,7 +97,8 @@ impl LogRepair {
 
 impl DamagedWrite {
     fn new(BadTail { file, offset, bytes, .. }: BadTail, data_dir: &Path) -> Self {
-        let (name, hash) = (file.file_name().unwrap_or_default().display(), blake3::hash(&bytes).to_hex());
+        let name = file.file_name().unwrap_or_default().display();
+        let hash = blake3::hash(&bytes).to_hex();
         let copy_name = format!("{name}-{offset}-{hash:.16}.cut");
         Self { file, offset, bytes, copy_dir: data_dir.join(REPAIRS), copy_name }
     }

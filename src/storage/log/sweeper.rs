@@ -25,8 +25,10 @@ pub(crate) struct Sweeper {
 
 impl Sweeper {
     pub(crate) fn start(db: Arc<DB>) -> Result<Self, StorageError> {
-        let ((wake, woken), purged_through) = (sync_channel(1), Arc::<AtomicU64>::default());
-        let (log, through) = (db.clone(), purged_through.clone());
+        let (wake, woken) = sync_channel(1);
+        let purged_through = Arc::<AtomicU64>::default();
+        let log = db.clone();
+        let through = purged_through.clone();
         let sweep = move || {
             for () in woken {
                 // As with any compaction, a lack of disk space changes nothing, and any other

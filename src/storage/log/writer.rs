@@ -48,7 +48,8 @@ pub(super) struct Writer {
 impl Writer {
     /// `state` is that of `db`.
     pub(super) fn new(db: Arc<DB>, state: &LogState, mark: Arc<Mark>, times: Arc<LogLatencies>) -> Result<Self, StorageError> {
-        let (sweeper, next) = (Sweeper::start(Arc::clone(&db))?, state.last.map_or(0, |last| last.index + 1));
+        let sweeper = Sweeper::start(Arc::clone(&db))?;
+        let next = state.last.map_or(0, |last| last.index + 1);
         let committed = mark.with(|mark| mark.committed);
         Ok(Self { db, mark, times, sweeper, next, committed, stored_committed: state.committed, failed: None })
     }

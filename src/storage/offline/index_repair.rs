@@ -34,7 +34,8 @@ impl IndexRepair {
             || StorageError::Unusable(format!("{} is not a data directory: it has no NODE file", path.display()));
         let identity = DataDir::identity_at(path)?.ok_or_else(not_a_data_dir)?;
         let lock = data_dir::lock(path)?;
-        let (ledger_dir, snapshots_dir) = (path.join("ledger"), path.join("snapshots"));
+        let ledger_dir = path.join("ledger");
+        let snapshots_dir = path.join("snapshots");
         let faults = examine_indexes(&ledger_dir)?;
         let mut faulty_snapshots = Vec::new();
         for name in Snapshots::names_in(&snapshots_dir)? {

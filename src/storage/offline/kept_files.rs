@@ -58,7 +58,8 @@ impl KeptFiles {
             }
         }
         for store in STORES {
-            let (from, to) = (self.data_dir.join(store), self.dir.join(store));
+            let from = self.data_dir.join(store);
+            let to = self.dir.join(store);
             if to.exists() {
                 // The empty store of an interrupted attempt.
                 remove_dir(&from)?;

@@ -80,7 +80,8 @@ impl SelfRepair {
 
     /// Replaces the stores with empty ones, for the repair with this number.
     pub(crate) fn set_aside(&self, number: u64, spare_bytes: u64) -> Result<(), StorageError> {
-        let (path, mark) = (self.data.path(), mark::read(self.data.path())?.unwrap_or_default());
+        let path = self.data.path();
+        let mark = mark::read(self.data.path())?.unwrap_or_default();
         let update = |change: &dyn Fn(&mut Repair)| self.integrity.update(|it| it.repairs.last_mut().map_or((), change));
         update(&|repair| repair.had_synced(mark.term, mark.synced))?;
         let kept = KeptFiles::create(path, number)?;
@@ -99,7 +100,8 @@ impl SelfRepair {
         if planted::disables_repair() {
             return self.data.open_log_and_ledger(memory);
         }
-        let (log, ledger) = (self.open_log(memory)?, self.data.open_ledger(memory)?);
+        let log = self.open_log(memory)?;
+        let ledger = self.data.open_ledger(memory)?;
         match check_no_gap(&log.read_state()?, &ledger.meta()) {
             Ok(()) => Ok((log, ledger)),
             Err(gap) => Err(OpenError::Gap(gap)),
@@ -108,7 +110,8 @@ impl SelfRepair {
 
     fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         self.data.require_log()?;
-        let (path, found) = (self.data.path(), mark::read(self.data.path())?);
+        let path = self.data.path();
+        let found = mark::read(self.data.path())?;
         // Releases that wrote no mark did not record their starts either.
         let is_mark_lost = found.is_none() && !self.record().starts.is_empty();
         let mark = found.filter(|_| !DiskBug::IgnoreLostTail.is_active()).unwrap_or_default();

@@ -66,9 +66,12 @@ impl StoppedNode {
         let read = unapplied_entries(&data, &committed.meta).await;
         let log_error = read.as_ref().err().cloned();
         let (entries, committed_index) = read.unwrap_or_default();
-        let (mut overlay, mut meta, mut unapplied) = (Overlay::new(&view), ledger.meta(), Vec::new());
-        let (mut unapplied_orders, mut unapplied_payments, mut unapplied_stamps) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut overlay = Overlay::new(&view);
+        let mut meta = ledger.meta();
+        let mut unapplied = Vec::new();
+        let mut unapplied_orders = BTreeMap::new();
+        let mut unapplied_payments = BTreeMap::new();
+        let mut unapplied_stamps = BTreeMap::new();
         for entry in entries {
             let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
             let is_committed = Some(entry.position.index) <= committed_index;
@@ -113,7 +116,9 @@ impl StoppedNode {
 
     /// Returns the state after `later`, audit records that continue the committed entries.
     pub(crate) fn committed_after(&self, later: &[Vec<u8>]) -> Result<Committed, StorageError> {
-        let (view, mut meta, mut series) = (self.ledger.view(), self.ledger.meta(), self.committed.series.clone());
+        let view = self.ledger.view();
+        let mut meta = self.ledger.meta();
+        let mut series = self.committed.series.clone();
         let mut overlay = Overlay::new(&view);
         let own = self.unapplied.iter().zip(self.first_unapplied_index()..=self.committed.position().index);
         for bytes in own.map(|(bytes, _)| bytes).chain(later) {

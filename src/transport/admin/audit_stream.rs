@@ -124,7 +124,8 @@ async fn next_events(handler: &Handler<ClusterNode>, from: u64) -> Result<Vec<ad
             }
         }
     }
-    let (view, drill) = (handler.node().ledger().view(), handler.drill());
+    let view = handler.node().ledger().view();
+    let drill = handler.drill();
     let (next_index, next_after, mut responses) = read_page(handler, move || {
         let page = view.audit_page(from)?;
         let decoded = page.iter().map(|record| Ok(watch_response(record, &decode_audit_record(record)?, drill)));

@@ -264,9 +264,11 @@ impl BackupService for Backups {
         &self,
         request: Request<Streaming<ReadBackupRequest>>,
     ) -> Result<Response<Self::ReadBackupStream>, Status> {
-        let (call, rights) = (self.calls.read_backup.start(), Rights::of(&request));
+        let call = self.calls.read_backup.start();
+        let rights = Rights::of(&request);
         let indexes = list_in(request.metadata()).filter_map(|index| index.parse().ok()).collect();
-        let (within, mut requests) = (deadline::budget(request.metadata()), request.into_inner());
+        let within = deadline::budget(request.metadata());
+        let mut requests = request.into_inner();
         let (permit, hashes) = match self.admit(&mut requests, within, indexes, &rights).await {
             Ok(admitted) => admitted,
             Err(status) => {
@@ -275,7 +277,8 @@ impl BackupService for Backups {
             }
         };
         let (responses, stream) = mpsc::channel(1);
-        let (source, stop) = (self.source.clone(), self.stop.clone());
+        let source = self.source.clone();
+        let stop = self.stop.clone();
         // A task of its own, so that the timeouts also release the pin of a client that stalls.
         tokio::spawn(async move {
             let served = tokio::select! {

@@ -29,7 +29,8 @@ pub(crate) fn send_scan(
     sender: &ResponseSender<admin::ScanLedgerResponse>,
 ) -> Result<Result<(), Status>, StorageError> {
     let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
-    let (meta, scanned_digest) = (scan.meta(), scan.digest()?);
+    let meta = scan.meta();
+    let scanned_digest = scan.digest()?;
     // Only intact records say what the indexes should hold. A drill's digest covers too few.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
     let totals = Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
@@ -46,7 +47,8 @@ pub(crate) fn send_scan(
         return Ok(sent);
     }
     // By the ledger's own time, so that every node's scan of one state is the same.
-    let (context, mut unread) = (totals.refund_context(totals.ledger_time), Ok(()));
+    let context = totals.refund_context(totals.ledger_time);
+    let mut unread = Ok(());
     scan.visit(|record| {
         let item = match record {
             Change::Series(series) => Item::Series(wire::series(&series)),
@@ -121,7 +123,8 @@ pub(crate) fn export_of_drill(
     from: u64,
     end: u64,
 ) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
-    let (drill, records) = (handler.drill(), audit_stream::export(handler.clone(), from, end));
+    let drill = handler.drill();
+    let records = audit_stream::export(handler.clone(), from, end);
     let own = move |command: &Command| match command.in_ledger() {
         (ledger, command) if ledger == drill => logged_command(command),
         _ => admin::LoggedCommand::default(),

@@ -43,7 +43,8 @@ impl Admin {
 
 impl Keys {
     async fn change<Q: Sync, A: Default>(&self, request: &Request<Q>, change: AccessChange) -> Result<Response<A>, Status> {
-        let (node, within) = (self.handler.node(), deadline::budget(request.metadata()));
+        let node = self.handler.node();
+        let within = deadline::budget(request.metadata());
         // The leader may be of an earlier release, and know neither the call nor the role.
         if change.level() > FeatureLevel::ONE {
             node.require_level(change.level(), within).await.map_err(|error| Failure::from(&error))?;
@@ -68,7 +69,8 @@ impl Keys {
             chain.extend([der].into_iter().chain(rest).map(|der| CertificateDer::from(&der[..])));
         }
         let Holder::Client(holder) = Rights::of(&request).holder_of(&certificate, &chain).map_err(invalid)? else {
-            let (node, within) = (self.handler.node(), deadline::budget(request.metadata()));
+            let node = self.handler.node();
+            let within = deadline::budget(request.metadata());
             let revoked =
                 node_keys::revoke(node, &self.peers, &certificate, Rights::of(&request).audited_caller(), within).await;
             revoked.map_err(|failure| self.handler.with_leader(failure, node.status().leader))?;
@@ -120,7 +122,8 @@ fn revoked_name(revoked: &RevokedName) -> admin::RevokedName {
 }
 
 fn holder(caller: &Caller) -> Option<admin::KeyHolder> {
-    let (role, name) = (caller.role.name().to_owned(), caller.name().to_owned());
+    let role = caller.role.name().to_owned();
+    let name = caller.name().to_owned();
     Some(admin::KeyHolder { role, name, accounts: caller.accounts().map(str::to_owned) })
 }
 

@@ -95,7 +95,8 @@ impl Admin {
     }
 
     async fn abandon(&self, request: &Request<AbandonLeasesRequest>) -> Result<AbandonLeasesResponse, Failure> {
-        let (within, named) = (deadline::budget(request.metadata()), &request.get_ref().target);
+        let within = deadline::budget(request.metadata());
+        let named = &request.get_ref().target;
         let read = |view: &RocksView| Ok(view.totals()?.recovery.leases);
         let (_, leases) = self.handler.read(Consistency::Linearizable, within / 2, read).await?;
         match leases.target.as_deref() {

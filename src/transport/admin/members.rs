@@ -125,8 +125,9 @@ impl Members {
         request: admin::SetMemberAddressRequest,
         context: CallContext,
     ) -> Result<admin::SetMemberAddressResponse, Failure> {
-        let (node_id, peer_address, client_address) =
-            (node_id("node_id", request.node_id)?, request.peer_address, request.client_address);
+        let node_id = node_id("node_id", request.node_id)?;
+        let peer_address = request.peer_address;
+        let client_address = request.client_address;
         if peer_address.is_empty() && client_address.is_empty() {
             return Err(Failure::invalid("peer_address", "or client_address must be given"));
         }
@@ -230,7 +231,8 @@ impl MemberService for Members {
         &self,
         request: Request<admin::PromoteMemberRequest>,
     ) -> Result<Response<admin::PromoteMemberResponse>, Status> {
-        let (context, request) = (CallContext::of(&request), request.into_inner());
+        let context = CallContext::of(&request);
+        let request = request.into_inner();
         let promoted = async {
             let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, context).await?);
@@ -243,7 +245,8 @@ impl MemberService for Members {
         &self,
         request: Request<admin::RemoveMemberRequest>,
     ) -> Result<Response<admin::RemoveMemberResponse>, Status> {
-        let (context, request) = (CallContext::of(&request), request.into_inner());
+        let context = CallContext::of(&request);
+        let request = request.into_inner();
         let removed = async {
             let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, context).await?);
@@ -256,9 +259,11 @@ impl MemberService for Members {
         &self,
         request: Request<admin::ReplaceMemberRequest>,
     ) -> Result<Response<admin::ReplaceMemberResponse>, Status> {
-        let (context, request) = (CallContext::of(&request), request.into_inner());
+        let context = CallContext::of(&request);
+        let request = request.into_inner();
         let replaced = async {
-            let (old, new) = (request.old_node_id, request.new_node_id);
+            let old = request.old_node_id;
+            let new = request.new_node_id;
             let change = MemberChange::Replace { old: node_id("old_node_id", old)?, new: node_id("new_node_id", new)? };
             if old == new {
                 return Err(Failure::invalid("new_node_id", "must differ from old_node_id").status());

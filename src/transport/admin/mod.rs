@@ -72,7 +72,8 @@ impl Admin {
         started: Instant,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        let (exports, watches) = (ResponseStreamLimiter::exports(stop.clone()), ResponseStreamLimiter::watches(stop.clone()));
+        let exports = ResponseStreamLimiter::exports(stop.clone());
+        let watches = ResponseStreamLimiter::watches(stop.clone());
         let complete_status = Arc::new(|status| status);
         Self {
             handler,

@@ -49,7 +49,9 @@ impl PageToken {
     /// Returns `None` if `text` is not a token.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.splitn(3, '.');
-        let (node_id, list, from) = (parts.next()?, parts.next()?, parts.next()?);
+        let node_id = parts.next()?;
+        let list = parts.next()?;
+        let from = parts.next()?;
         Some(Self { node_id: node_id.parse().ok()?, list: list.parse().ok()?, from: hex::decode(from).ok()? })
     }
 

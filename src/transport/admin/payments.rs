@@ -36,7 +36,8 @@ impl Payments {
         validate: fn(&Q) -> Result<Command, BadField>,
         respond: fn(Option<v1::Receipt>, Outcome, Option<v1::PresentState>) -> Option<A>,
     ) -> Result<Response<A>, Status> {
-        let (command, within) = (validate(request.get_ref()).map_err(Failure::from)?, deadline::budget(request.metadata()));
+        let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let within = deadline::budget(request.metadata());
         match self.handler.execute_with_state(command, &Rights::of(&request), within).await? {
             (receipt, Outcome::Refused(refusal), _) => Err(Failure::refused(refusal, Some(receipt)).status()),
             (receipt, outcome, present) => {

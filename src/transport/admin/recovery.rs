@@ -54,7 +54,9 @@ pub(crate) fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
 
 /// Returns the number and the sum of the payments after log index `since` that wait for an order.
 fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), StorageError> {
-    let (mut after, mut count, mut sum) = (Place { log_index: since, offset: 0 }, 0, Rupiah::ZERO);
+    let mut after = Place { log_index: since, offset: 0 };
+    let mut count = 0;
+    let mut sum = Rupiah::ZERO;
     for _ in 0..limits::RECOVERY_REFUNDS_EXAMINED_MAX / limits::REFUNDS_COUNT_PAGE_SIZE {
         let page = view.refunds_due(Some(after), limits::REFUNDS_COUNT_PAGE_SIZE)?;
         let Some(last) = page.last() else { break };
@@ -62,7 +64,8 @@ fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), Stora
         for refund in page.iter().filter(|refund| refund.reason == RefundReason::OrderUnknown) {
             let can_be_paid = |order: Order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
             if view.order(refund.order)?.is_none_or(can_be_paid) {
-                (count, sum) = (count + 1, sum.plus(refund.amount));
+                count = count + 1;
+                sum = sum.plus(refund.amount);
             }
         }
     }
@@ -71,7 +74,8 @@ fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), Stora
 
 fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageError> {
     let totals = view.totals()?;
-    let (counts, (gap_serials, gap_value)) = (totals.recovery.counts, unexplained_gaps(&view.all_series()?));
+    let counts = totals.recovery.counts;
+    let (gap_serials, gap_value) = unexplained_gaps(&view.all_series()?);
     let (held, held_sum) = if holds_refunds(&totals) { (totals.refunds_due(), totals.refund_due()) } else { (0, Rupiah::ZERO) };
     let waiting = totals.recovery.open.map(|open| waiting_payments(view, open.since_index)).transpose()?;
     let (payments_waiting, waiting_sum) = waiting.unwrap_or((0, Rupiah::ZERO));
@@ -110,7 +114,8 @@ impl Admin {
         &self,
         request: Request<admin::RecordLostPayoutRequest>,
     ) -> Result<admin::RecordLostPayoutResponse, Failure> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } = request.into_inner();
         let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
         let Command::SettleRefund { payment, amount, reference } = validate::settle_refund(&settlement)? else {
@@ -158,7 +163,8 @@ impl RecoveryService for Admin {
         &self,
         request: Request<admin::ListHeldRefundsRequest>,
     ) -> Result<Response<admin::ListHeldRefundsResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
         let listed = async {
             let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } =
                 self.refunds_page(Listed::Held, (request.page_size, &request.page_token), within).await?;

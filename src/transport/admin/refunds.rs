@@ -67,7 +67,8 @@ impl Listed {
         mut after: Option<Place>,
         size: usize,
     ) -> Result<ListRefundsDueResponse, StorageError> {
-        let (mut page, mut examined) = (ListRefundsDueResponse::default(), 0);
+        let mut page = ListRefundsDueResponse::default();
+        let mut examined = 0;
         loop {
             // One extra record shows whether there is another page.
             let due = view.refunds_due(after, size + 1)?;
@@ -84,7 +85,8 @@ impl Listed {
                     Some(payment) => page.refunds.push(wire::refund_with_status(refund, &payment, context)),
                     None => page.refunds.push(wire::refund(refund)),
                 }
-                (after, examined) = (Some(refund.due), examined + 1);
+                after = Some(refund.due);
+                examined = examined + 1;
             }
             if due.len() <= size {
                 return Ok(page);
@@ -102,7 +104,8 @@ impl Admin {
         (page_size, page_token): (u32, &str),
         within: Duration,
     ) -> Result<ListRefundsDueResponse, Failure> {
-        let (size, after) = (validate::page_size(page_size)?, validate::page_after(page_token)?);
+        let size = validate::page_size(page_size)?;
+        let after = validate::page_after(page_token)?;
         let deadline = Instant::now() + within;
         let (mark, view) = self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
         let page = self.handler.look_up_page(deadline, move || listed.page(&view, after, size)).await?;
@@ -114,7 +117,8 @@ impl Admin {
         request: &Request<Q>,
         validate: Validate<Q>,
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
-        let (command, within) = (validate(request.get_ref())?, deadline::budget(request.metadata()));
+        let command = validate(request.get_ref())?;
+        let within = deadline::budget(request.metadata());
         match self.handler.execute_with_state(command, &Rights::of(request), within).await? {
             (receipt, Outcome::Refund(outcome), present) => Ok((receipt, *outcome, present)),
             (receipt, Outcome::Refused(refusal), _) => Err(Failure::refused(refusal, Some(receipt))),
@@ -176,7 +180,8 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::ListRefundsRequest>,
     ) -> Result<Response<admin::ListRefundsResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
         let listed = async {
             let (filter, policy) = validate_refunds::list(request).map_err(Failure::from)?;
             let ListRefundsDueResponse { mark, refunds, next_page_token, .. } =

@@ -45,7 +45,8 @@ impl Admin {
     /// Asks all voters and learners. Takes at most a quarter of the time that is left.
     async fn survey_keys(&self, deadline: Instant) -> Vec<MemberKeys> {
         let status = self.node().status();
-        let (me, within) = (status.node_id, limits::SERIAL_KEY_SURVEY_TIMEOUT.min(left(deadline) / 4));
+        let me = status.node_id;
+        let within = limits::SERIAL_KEY_SURVEY_TIMEOUT.min(left(deadline) / 4);
         let ask = |MemberStatus { node_id, peer_address, .. }| async move {
             if node_id == me {
                 return MemberKeys { node_id, held: Ok(self.handler.keys().checks()) };
@@ -79,7 +80,8 @@ impl Admin {
                 key_check
             }
         };
-        let (command, about) = (rights.attribute(command(key_check)?)?, ("series", code.to_string()));
+        let command = rights.attribute(command(key_check)?)?;
+        let about = ("series", code.to_string());
         let receipt = self.execute(command, &Outcome::SeriesOpened, about, left(deadline)).await?;
         if self.handler.drill().is_none() {
             self.wait_for_first_lease(code, left(deadline)).await;
@@ -136,13 +138,15 @@ impl Admin {
             [.., current] => current,
         };
         if !keys.contains(&to) {
-            let (needed, members) = ([&[to], &keys[..]].concat(), self.survey_keys(deadline).await);
+            let needed = [&[to], &keys[..]].concat();
+            let members = self.survey_keys(deadline).await;
             let obstacles: Vec<_> = members.iter().filter_map(|member| member.silence().or(member.lack(&needed))).collect();
             if !obstacles.is_empty() {
                 return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
             }
         }
-        let (command, about) = (rights.attribute(Command::RotateSerialKey { from, to })?, ("key_check", hex::encode(to)));
+        let command = rights.attribute(Command::RotateSerialKey { from, to })?;
+        let about = ("key_check", hex::encode(to));
         let receipt = self.execute(command, &Outcome::SerialKeyRotated, about, left(deadline)).await?;
         Ok(admin::RotateSerialKeyResponse { receipt: Some(receipt), rotation: Some(wire::key_rotation(from, to)) })
     }

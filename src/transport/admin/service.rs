@@ -31,7 +31,8 @@ impl AdminService for Admin {
                 let cluster_id = self.initialize(name).await?;
                 self.raise_initial_level(deadline).await;
                 let status = self.node().status();
-                let (level, supported_level) = (status.level.0, status.supported_level.0);
+                let level = status.level.0;
+                let supported_level = status.supported_level.0;
                 Ok(Response::new(admin::InitResponse { cluster_id, level, supported_level }))
             })
             .await
@@ -202,7 +203,8 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ListRefundsDueRequest>,
     ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
         let page = self.refunds_page(Listed::PayableByHand, (request.page_size, &request.page_token), within);
         self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
     }
@@ -214,10 +216,12 @@ impl AdminService for Admin {
         self.calls
             .list_orders
             .count(async {
-                let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+                let within = deadline::budget(request.metadata());
+                let request = request.get_ref();
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::order_filter(request).map_err(Failure::from)?;
-                let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
+                let token = &request.page_token;
+                let shown = format!("{filter:?} {:?}", self.handler.drill());
                 let read = move |view: &RocksView, from: &[u8]| match &filter.account {
                     Some(account) => view.account_orders_page(account, from, size, |order| filter.matches(order)),
                     None => view.orders_page(from, size, |order| filter.matches(order)),
@@ -236,10 +240,12 @@ impl AdminService for Admin {
         self.calls
             .list_payments
             .count(async {
-                let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
+                let within = deadline::budget(request.metadata());
+                let request = request.get_ref();
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
-                let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
+                let token = &request.page_token;
+                let shown = format!("{filter:?} {:?}", self.handler.drill());
                 let read = move |view: &RocksView, from: &[u8]| {
                     let context = wire::refund_context(&view.totals()?);
                     let pick = |payment| Ok(filter.select(view, payment)?.map(|it| wire::payment_with_refund(&it, &context)));
@@ -301,7 +307,8 @@ impl AdminService for Admin {
             Err(failure) => return Err(fail_call(call, failure)),
         };
         Rights::of(&request).record_or_log_export(Export::Log).await;
-        let (within, from) = (deadline::budget(request.metadata()), request.into_inner().from_index);
+        let within = deadline::budget(request.metadata());
+        let from = request.into_inner().from_index;
         if self.handler.drill().is_some() {
             let entries = match audit_stream::end_index(&self.handler, from, within).await {
                 Ok(end) => export_of_drill(self.handler.clone(), from, end),
@@ -329,8 +336,10 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ExportAuditRequest>,
     ) -> Result<Response<Self::ExportAuditStream>, Status> {
-        let (call, rights) = (self.calls.export_audit.start(), Rights::of(&request));
-        let (within, from) = (deadline::budget(request.metadata()), request.into_inner().from_index);
+        let call = self.calls.export_audit.start();
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let from = request.into_inner().from_index;
         let begun = async {
             let permit = self.exports.try_acquire()?;
             audit_stream::end_index(&self.handler, from, within).await?;
@@ -353,7 +362,8 @@ impl AdminService for Admin {
         request: Request<admin::WatchLedgerRequest>,
     ) -> Result<Response<Self::WatchLedgerStream>, Status> {
         let call = self.calls.watch_ledger.start();
-        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
+        let within = deadline::budget(request.metadata());
+        let request = request.into_inner();
         let from = request.from_index;
         let begun = async {
             let permit = self.watches.try_acquire()?;

@@ -105,7 +105,8 @@ impl ResponseStreamPermit {
         let produced = tokio::spawn(async move {
             let _permit = self.permit;
             // Detect a disconnect even while there is nothing to send.
-            let (stop, mut next) = (sender.stop.clone(), from);
+            let stop = sender.stop.clone();
+            let mut next = from;
             while let Some(answer) = tokio::select! {
                 () = sender.records.closed() => return Err(disconnected()),
                 answer = answers.next() => answer,

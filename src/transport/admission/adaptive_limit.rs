@@ -38,7 +38,8 @@ impl AdaptiveLimit {
         let target = (deadline / 2).clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
         let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
-        let (least, most) = (limits::NEW_ORDER_CALLS_MIN * SCALE, limits::NEW_ORDER_CALLS_MAX * SCALE);
+        let least = limits::NEW_ORDER_CALLS_MIN * SCALE;
+        let most = limits::NEW_ORDER_CALLS_MAX * SCALE;
         let _never_fails = self.0.fetch_update(Relaxed, Relaxed, |limit| Some((limit + STEP - down).clamp(least, most)));
     }
 }

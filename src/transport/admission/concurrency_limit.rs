@@ -124,7 +124,8 @@ impl ConcurrencyLimiter {
 
     /// Returns whether the caller's orders are being shed in favour of other callers'.
     pub(crate) fn is_above_share(&self, sharer: Sharer) -> bool {
-        let (in_flight, order_limit) = (self.in_flight.lock(), self.order_limit.get());
+        let in_flight = self.in_flight.lock();
+        let order_limit = self.order_limit.get();
         in_flight.is_contested(sharer, order_limit) && !in_flight.has_room(sharer, CallKind::NewOrder, order_limit)
     }
 
@@ -132,7 +133,8 @@ impl ConcurrencyLimiter {
     /// counted in its caller's share, but not held to it: payments outrank fairness. A portal's
     /// credentials allow no payment, so this is no way round its share.
     pub(crate) fn try_acquire_orders(&self, sharer: Sharer, orders: usize, has_payments: bool) -> Option<OrdersPermit<'_>> {
-        let (mut in_flight, order_limit) = (self.in_flight.lock(), self.order_limit.get());
+        let mut in_flight = self.in_flight.lock();
+        let order_limit = self.order_limit.get();
         let sharer = in_flight.place_of(sharer);
         let is_contested = in_flight.is_contested(sharer, order_limit);
         let kind = if has_payments { CallKind::Batch } else { CallKind::NewOrder };

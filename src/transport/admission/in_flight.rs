@@ -60,7 +60,8 @@ impl InFlight {
 
     /// `order_limit` is the present value of the adaptive limit.
     pub(super) fn has_room(&self, sharer: Sharer, kind: CallKind, order_limit: usize) -> bool {
-        let (CallLimits { all_max, own_max }, own) = (self.bounds[kind as usize], self.by_kind[kind as usize]);
+        let CallLimits { all_max, own_max } = self.bounds[kind as usize];
+        let own = self.by_kind[kind as usize];
         let has_share = || {
             let left = all_max.saturating_sub(self.all - self.calls.total());
             kind.is_shared() && self.all < limits::CALLS_OVERDRAFT_MAX && self.calls.has_room(sharer, left)

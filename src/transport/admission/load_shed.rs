@@ -80,7 +80,8 @@ pub(crate) struct NodeCallbacks {
 
 impl NodeCallbacks {
     pub(crate) fn new<N: LedgerNode>(node: N) -> Self {
-        let (sheds, counts) = (node.clone(), node.clone());
+        let sheds = node.clone();
+        let counts = node.clone();
         Self {
             refuses_new_orders: Box::new(move || node.refuses_new_orders()),
             shed: Box::new(move |class| sheds.shed(class)),
@@ -245,7 +246,8 @@ where
             }
             whole.extend_from_slice(&piece);
         }
-        let (received_bytes, mut whole) = (whole.len(), Bytes::from(whole));
+        let received_bytes = whole.len();
+        let mut whole = Bytes::from(whole);
         if let Some(decoder) = decoder {
             whole = match decoder.decode(whole, limits::CLIENT_MESSAGE_BYTES_MAX) {
                 Ok(decoded) => decoded,
@@ -355,8 +357,10 @@ mod tests {
 
     #[test]
     fn low_disk_rejects_new_orders_and_admits_payments() {
-        let (is_low, counted) = (Arc::new(AtomicBool::new(true)), Arc::<AtomicUsize>::default());
-        let (asked, counts) = (is_low.clone(), counted.clone());
+        let is_low = Arc::new(AtomicBool::new(true));
+        let counted = Arc::<AtomicUsize>::default();
+        let asked = is_low.clone();
+        let counts = counted.clone();
         let callbacks = NodeCallbacks {
             refuses_new_orders: Box::new(move || asked.load(Ordering::Relaxed)),
             shed: Box::new(|class| panic!("shed as {class:?}")),

@@ -120,7 +120,8 @@ impl Server {
             http.max_buf_size(limits::HTTP1_BUFFER_BYTES_MAX).serve_connection(TokioIo::new(join(reads, writes)), service);
         let held = (permit, open.subscribe());
         async move {
-            let (_held, mut connection) = (held, pin!(connection));
+            let _held = held;
+            let mut connection = pin!(connection);
             // Connection errors are not logged: the client sees them.
             tokio::select! {
                 _ = connection.as_mut() => return,

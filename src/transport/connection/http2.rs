@@ -43,7 +43,8 @@ pub(crate) async fn serve(
     respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
-    let (in_flight, buffer) = (GracefulShutdown::new(), Arc::default());
+    let in_flight = GracefulShutdown::new();
+    let buffer = Arc::default();
     {
         // Close the listener before draining, so that new clients are refused immediately.
         let mut incoming = pin!(incoming.take_until(stopped));
@@ -65,7 +66,9 @@ where
     A: Fn(Request<Incoming>, &Remote) -> CallResponse + Send + 'static,
 {
     let cycle = Arc::<PollCycle>::default();
-    let (calls, charged, remote) = (cycle.clone(), buffer.clone(), connection.remote.clone());
+    let calls = cycle.clone();
+    let charged = buffer.clone();
+    let remote = connection.remote.clone();
     let service = service_fn(move |request| match respond(request, &remote) {
         Ok(served) => {
             let charge = charged.charge_call();
@@ -252,7 +255,9 @@ mod tests {
 
     #[tokio::test]
     async fn connection_pauses_after_rejection_and_resumes_without_wake_up() {
-        let (cycle, begun, mut polls) = (PollCycle::default(), tokio::time::Instant::now(), 0);
+        let cycle = PollCycle::default();
+        let begun = tokio::time::Instant::now();
+        let mut polls = 0;
         let connection = poll_fn(|_| {
             polls += 1;
             cycle.has_rejected.store(true, Ordering::Relaxed);
@@ -298,7 +303,10 @@ mod tests {
     #[tokio::test]
     async fn calls_reset_before_being_read_keep_connection_open() {
         // RFC 9113, section 6.
-        let (headers, reset, settings, go_away) = (1, 3, 4, 7);
+        let headers = 1;
+        let reset = 3;
+        let settings = 4;
+        let go_away = 7;
         let frame = |kind: u8, flags: u8, call: u8, payload: &[u8]| {
             [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, call], payload].concat()
         };
@@ -321,13 +329,16 @@ mod tests {
 
     #[tokio::test]
     async fn rejections_do_not_block_other_calls_and_shutdown_drains() {
-        let (begun, go_on) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
-        let (begins, waits) = (begun.clone(), go_on.clone());
+        let begun = Arc::new(Notify::new());
+        let go_on = Arc::new(Notify::new());
+        let begins = begun.clone();
+        let waits = go_on.clone();
         let (mut callers, stop, served) = port(move |request, _| {
             if request.uri().path() == "/full" {
                 return Err(HeaderMap::from_iter([("grpc-status".parse().unwrap(), "8".parse().unwrap())]));
             }
-            let (begins, waits) = (begins.clone(), waits.clone());
+            let begins = begins.clone();
+            let waits = waits.clone();
             Ok(async move {
                 begins.notify_one();
                 waits.notified().await;

@@ -107,7 +107,8 @@ impl Connection {
             }
         }
         let is_http2 = first.starts_with(PREFACE);
-        (self.preface, self.peeked) = (None, first.into());
+        self.preface = None;
+        self.peeked = first.into();
         Ok(is_http2)
     }
 

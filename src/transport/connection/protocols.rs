@@ -37,7 +37,8 @@ where
     A: Fn(Request<Incoming>, &Remote) -> F + Clone + Send + 'static,
     F: Future<Output = Response<Body>> + Send + 'static,
 {
-    let (http2, waiting) = (Slots::new(http2_max), Arc::new(Semaphore::new(limits::HTTP1_CONNECTIONS_WAITING_MAX)));
+    let http2 = Slots::new(http2_max);
+    let waiting = Arc::new(Semaphore::new(limits::HTTP1_CONNECTIONS_WAITING_MAX));
     identified(incoming).filter_map(move |(connection, is_http2)| {
         if is_http2 {
             let slot = http2.try_acquire(connection.remote.address()).ok_or_else(&on_rejected);
@@ -45,7 +46,9 @@ where
         }
         let permit = waiting.clone().try_acquire_owned().inspect_err(|_| on_rejected());
         if let Ok(permit) = permit {
-            let (server, respond, remote) = (server.clone(), respond.clone(), connection.remote.clone());
+            let server = server.clone();
+            let respond = respond.clone();
+            let remote = connection.remote.clone();
             tokio::spawn(async move {
                 let served = server.permit().await;
                 drop(permit);

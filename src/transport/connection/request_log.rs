@@ -74,7 +74,8 @@ impl Trace {
 
     /// Returns the request's id, and logs it unless it shares the line of an earlier request.
     pub(crate) fn end(self, outcome: &'static str, log_index: Option<LogIndex>) -> HeaderValue {
-        let (method, now) = (self.method, Instant::now());
+        let method = self.method;
+        let now = Instant::now();
         let turn = WINDOW.lock().next((method, outcome), now);
         let id = match turn {
             Turn::OwnLine => {
@@ -195,7 +196,8 @@ mod tests {
 
     #[test]
     fn surge_shares_a_line_and_leaves_room_for_other_outcomes() {
-        let (mut window, now) = (Window::EMPTY, Instant::now());
+        let mut window = Window::EMPTY;
+        let now = Instant::now();
         assert_eq!(lines(&mut window, SHED, 10_000, now), limits::REQUEST_LINES_OF_KIND_MAX + 1);
         assert_eq!(window.next(("PlaceOrder", "SERIES_UNKNOWN"), now), Turn::OwnLine);
         assert_eq!(lines(&mut window, ("GetOrder", OK), 100, now), 1);
@@ -204,7 +206,8 @@ mod tests {
 
     #[test]
     fn many_outcomes_together_are_bounded_and_each_keeps_a_line() {
-        let (mut window, now) = (Window::EMPTY, Instant::now());
+        let mut window = Window::EMPTY;
+        let now = Instant::now();
         let logged: Vec<_> =
             Reason::ALL.iter().map(|reason| lines(&mut window, ("PlaceOrder", reason.name()), 500, now)).collect();
         assert_eq!(logged.iter().map(|lines| lines - 1).sum::<u32>(), limits::REQUEST_LINES_MAX);

@@ -73,7 +73,8 @@ mod tests {
     fn only_a_protocol_error_before_the_first_response_is_reported() {
         let start =
             [frame(SETTINGS, &[0, 3, 0, 0, 0, 1]), frame(SETTINGS, &[]), frame(WINDOW_UPDATE, &PROTOCOL_ERROR)].concat();
-        let (reset, response) = (frame(RST_STREAM, &PROTOCOL_ERROR), frame(1, b"headers"));
+        let reset = frame(RST_STREAM, &PROTOCOL_ERROR);
+        let response = frame(1, b"headers");
         let rows = [
             (start.clone(), None),
             ([&start[..], &reset].concat(), Some(true)),

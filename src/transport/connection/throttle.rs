@@ -47,7 +47,8 @@ mod tests {
     #[test]
     fn spaces_transfers_and_saves_no_credit() {
         let mut throttle = Throttle::new(1_000);
-        let (begun, second) = (throttle.next, Duration::from_secs(1));
+        let begun = throttle.next;
+        let second = Duration::from_secs(1);
         assert_eq!([2_000, 1_000, 1].map(|bytes| throttle.reserve(bytes, begun) - begun), [0, 2, 3].map(|n| second * n));
         let later = begun + second * 60;
         assert_eq!([1_000, 1_000].map(|bytes| throttle.reserve(bytes, later) - later), [Duration::ZERO, second]);

@@ -405,7 +405,9 @@ mod tests {
     fn documented() -> Vec<(&'static str, &'static str, &'static str)> {
         let row = |line: &'static str| {
             let mut words = line.trim().strip_prefix("//")?.split_whitespace();
-            let (code, reason, effect) = (words.next()?, words.next()?, words.next().unwrap_or("none"));
+            let code = words.next()?;
+            let reason = words.next()?;
+            let effect = words.next().unwrap_or("none");
             let reason = reason.trim_end_matches([':', '.']);
             let is_name = |word: &str| word.len() > 3 && word.chars().all(|c| c.is_ascii_uppercase() || c == '_');
             let effect = if ["none", "retry", "unknown"].contains(&effect) { effect } else { "none" };

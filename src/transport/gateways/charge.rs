@@ -50,7 +50,8 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Handled {
         let subject = Subject::of(notification).filter(|_| confirmed.returned.is_none() || self.has_level_one());
         let Some(subject) = subject else { return Ok(reversed(words)) };
-        let (mut has_raced, mut seen) = (false, None);
+        let mut has_raced = false;
+        let mut seen = None;
         for _ in 0..MIDTRANS_DECISIONS_MAX {
             let decided = match self.locate(subject, &confirmed, deadline).await? {
                 Target::New(..) if self.has_ended(subject.charge, deadline).await? => {
@@ -216,7 +217,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         seen: Option<&Payment>,
         deadline: &Deadline,
     ) -> Result<Decided, WebhookResponse> {
-        let (payment, gross, returned) = (&recorded.payment, confirmed.amount, confirmed.returned.as_ref());
+        let payment = &recorded.payment;
+        let gross = confirmed.amount;
+        let returned = confirmed.returned.as_ref();
         let sum = |returned: Option<&Returned>| returned.map_or(Rupiah::ZERO, |it| it.sum(gross));
         // A notification of more than the status shows may be the newer of the two.
         let is_current = !subject.charge.is_snap() && sum(subject.charge.returned.as_ref()) <= sum(returned);
@@ -269,7 +272,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         mut commands: Vec<Command>,
         deadline: &Deadline,
     ) -> Handled {
-        let (payment, gross) = (&recorded.payment, confirmed.amount);
+        let payment = &recorded.payment;
+        let gross = confirmed.amount;
         if let Some(returned) = &confirmed.returned {
             self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
             commands.extend(self.reversals(returned, &recorded.books(gross), false)?);

@@ -42,10 +42,11 @@ impl<N: LedgerNode> WebhookServer<N> {
             return Ok(());
         }
         let about = &mut notification.about;
-        (about.order, about.payment) =
-            (Some(ours), recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take()));
+        about.order = Some(ours);
+        about.payment = recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take());
         if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) = &mut notification.told {
-            (*order, *payment) = (ours, about.payment.clone().unwrap_or_else(|| payment.clone()));
+            *order = ours;
+            *payment = about.payment.clone().unwrap_or_else(|| payment.clone());
         } else if notification.reversal.is_none() {
             return Ok(());
         }
@@ -69,7 +70,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         if let Origin::Snap(status) = &charge.origin {
             return Some(Ok((**status).clone()));
         }
-        let (client, secrets) = (self.midtrans.status.as_ref()?, self.secrets.load_full());
+        let client = self.midtrans.status.as_ref()?;
+        let secrets = self.secrets.load_full();
         Some(match deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await {
             // Without aliases, nothing would keep that transaction from confirming a second
             // payment.

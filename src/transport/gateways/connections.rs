@@ -35,7 +35,8 @@ pub(super) async fn serve(
     stop: watch::Receiver<bool>,
 ) {
     let respond = move |request: Request<Incoming>, remote: &Remote| {
-        let (mut envelope, mut router) = (Envelope::new(&request, remote, false), router.clone());
+        let mut envelope = Envelope::new(&request, remote, false);
+        let mut router = router.clone();
         envelope.name("Webhook");
         let routed = check_host(&request).map(|()| router.call(request));
         async move {
@@ -86,7 +87,8 @@ mod tests {
         let (stop, stopped) = watch::channel(false);
         let go_on = Arc::new(Notify::new());
         let begun = Arc::new(Notify::new());
-        let (has_begun, waited) = (begun.clone(), go_on.clone());
+        let has_begun = begun.clone();
+        let waited = go_on.clone();
         let slow = move || async move {
             has_begun.notify_one();
             waited.notified().await;

@@ -93,7 +93,8 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
 
 /// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
 pub(crate) async fn serve<N: LedgerNode>(listener: impl Into<Listener>, server: WebhookServer<N>, stop: watch::Receiver<bool>) {
-    let (counted, mut bounds) = (Arc::clone(&server.metrics), connections::LIMITS);
+    let counted = Arc::clone(&server.metrics);
+    let mut bounds = connections::LIMITS;
     if server.midtrans.status.is_some() || server.links.is_some() {
         bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
     }
@@ -129,7 +130,8 @@ async fn snap_webhook<N: LedgerNode>(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    let (keys, mut signed) = (port.snap_keys.load_full(), Vec::new());
+    let keys = port.snap_keys.load_full();
+    let mut signed = Vec::new();
     let read = |body: &Bytes, foreign: &ForeignIds| {
         signed = snap::authenticate(path, &headers, body, &keys)?;
         snap::read(service, &signed, foreign).map(Received::from)
@@ -202,7 +204,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         body: Body,
         read: impl FnOnce(&Bytes, &ForeignIds) -> Result<Received, Rejected>,
     ) -> WebhookResponse {
-        let (mut deadline, key) = (Deadline::start(), self.handler.presumed_original_key());
+        let mut deadline = Deadline::start();
+        let key = self.handler.presumed_original_key();
         let response = match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
             Ok(mut received) => {
                 let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
@@ -345,7 +348,8 @@ mod tests {
 
     /// Returns whether an order is shed as a unary call, in a batch, and on a stream.
     async fn orders_shed(handler: &Handler<AcceptingNode>) -> [bool; 3] {
-        let (account_id, series_code) = ("portal-1".to_owned(), "AAA".to_owned());
+        let account_id = "portal-1".to_owned();
+        let series_code = "AAA".to_owned();
         let order = v1::PlaceOrderRequest { order_id: ORDER.to_owned(), account_id, series_code, quantity: 1 };
         let orders = |count| vec![wire::validate::place_order(&order).unwrap(); count];
         [

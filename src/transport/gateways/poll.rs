@@ -36,7 +36,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let Some((polling, client)) = self.midtrans.polling.as_ref().zip(self.midtrans.status.as_ref()) else {
             return std::future::pending().await;
         };
-        let (per_round, mut asked) = (polling.per_second.get(), BTreeSet::new());
+        let per_round = polling.per_second.get();
+        let mut asked = BTreeSet::new();
         let mut rounds = tokio::time::interval(MIDTRANS_POLL_INTERVAL);
         rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -45,7 +46,8 @@ impl<N: LedgerNode> WebhookServer<N> {
                 continue;
             }
             let now = LedgerTime(crate::clock::unix_ms());
-            let (until, limit) = (LedgerTime(now.0.saturating_add(MIDTRANS_POLL_LEAD_MS)), asked.len() + per_round);
+            let until = LedgerTime(now.0.saturating_add(MIDTRANS_POLL_LEAD_MS));
+            let limit = asked.len() + per_round;
             let look_up = move |view: &N::View| view.expiring(until, limit);
             let Ok((_, expiring)) = self.handler.read(Consistency::Stale, Duration::from_secs(1), look_up).await else {
                 continue;
@@ -60,7 +62,8 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     /// Returns the order if there is no need to ask again.
     async fn ask(&self, client: &StatusClient, order: OrderId) -> Option<OrderId> {
-        let (secrets, deadline) = (self.secrets.load_full(), Instant::now() + MIDTRANS_STATUS_TIMEOUT);
+        let secrets = self.secrets.load_full();
+        let deadline = Instant::now() + MIDTRANS_STATUS_TIMEOUT;
         let charge = Charge::of_order(order);
         let confirmed = match client.query(&charge, &secrets.midtrans, deadline).await {
             Ok(ChargeStatus::Paid(confirmed)) if confirmed.returned.is_none() => confirmed,

@@ -59,7 +59,8 @@ impl WebhookResponse {
             "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
-        let (kind, stamps) = (reversal.kind.name(), reversal.stamps_voided);
+        let kind = reversal.kind.name();
+        let stamps = reversal.stamps_voided;
         let void = if stamps == 1 { "1 stamp is void".to_owned() } else { format!("{stamps} stamps are void") };
         let what = format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is lost");
         let about = NotificationIds { payment: Some(payment.clone()), order: Some(*order), transaction: None };
@@ -137,7 +138,8 @@ impl WebhookResponse {
 
     /// Adds the ids that the response does not have yet.
     pub(super) fn about(mut self, about: NotificationIds) -> Self {
-        let (payment, order) = (self.about.payment.take().or(about.payment), self.about.order.or(about.order));
+        let payment = self.about.payment.take().or(about.payment);
+        let order = self.about.order.or(about.order);
         Self { about: NotificationIds { payment, order, transaction: about.transaction }, ..self }
     }
 

@@ -17,7 +17,8 @@ pub(super) struct Subject<'a> {
 
 impl<'a> Subject<'a> {
     pub(super) fn of(notification: &'a Notification) -> Option<Self> {
-        let (charge, about) = (notification.charge.as_ref()?, &notification.about);
+        let charge = notification.charge.as_ref()?;
+        let about = &notification.about;
         Some(Self { notification, charge, name: about.payment.as_ref()?, order: about.order? })
     }
 
@@ -29,7 +30,8 @@ impl<'a> Subject<'a> {
 
     /// Returns why a paid notification that nothing current confirms may not be about `payment`.
     pub(super) fn doubt(self, payment: &Payment) -> Option<&'static str> {
-        let (known, notified) = (self.transactions(payment), self.charge.transaction.as_ref());
+        let known = self.transactions(payment);
+        let notified = self.charge.transaction.as_ref();
         let is_same = notified.is_some_and(|id| known.contains(id));
         let is_other_method = payment.method.zip(self.notification.details.method).is_some_and(|(first, now)| first != now);
         if !is_same && (is_other_method || (notified.is_some() && !known.is_empty())) {

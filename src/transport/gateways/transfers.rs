@@ -24,7 +24,8 @@ fn is_automatic(payment: &Payment, reference: &SettlementReference) -> bool {
 
 impl<N: LedgerNode> WebhookServer<N> {
     pub(super) async fn handle_transfer(&self, transfer: &Transfer, deadline: &mut Deadline) -> Handled {
-        let (words, reference) = (transfer.words.as_str(), transfer.reference.clone());
+        let words = transfer.words.as_str();
+        let reference = transfer.reference.clone();
         let ignored = || WebhookResponse::new(Outcome::Ignored, Some(words.to_owned()));
         if transfer.kind == TransferKind::PayoutLink {
             return self.handle_link(transfer, deadline).await;
@@ -47,7 +48,8 @@ impl<N: LedgerNode> WebhookServer<N> {
             }
             TransferKind::DisputeOpened => RefundStep::OpenDispute { reference }.of(name),
             TransferKind::DisputeLost(amount) => {
-                let (kind, amount) = (ReversalKind::Chargeback, ReversedAmount::Part(amount));
+                let kind = ReversalKind::Chargeback;
+                let amount = ReversedAmount::Part(amount);
                 Command::ReversePayment { payment: name, reference, kind, amount }
             }
             // A payout cannot undo what a gateway's own books show as refunded.
@@ -70,7 +72,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         transfer: &Transfer,
         deadline: &Deadline,
     ) -> Result<(bool, bool), WebhookResponse> {
-        let (name, reference) = (payment.name.clone(), &transfer.reference);
+        let name = payment.name.clone();
+        let reference = &transfer.reference;
         let read = self.handler.read(Consistency::Linearizable, deadline.left(), move |view| view.refund(&name)).await;
         let (_, refund) = read.map_err(unavailable)?;
         let payouts = refund.as_ref().map(|refund| refund.payouts_by_hand(payment)).unwrap_or_default();

@@ -75,7 +75,8 @@ impl<N: LedgerNode> Handler<N> {
     /// The read threads could not be spawned.
     pub fn start_with_keys(node: N, keys: KeyRing, on_storage_error: OnStorageError) -> std::io::Result<Self> {
         let reads = ReadPool::start()?;
-        let (real_keys, drill_keys) = (Keys::new(keys), Keys::of_drills());
+        let real_keys = Keys::new(keys);
+        let drill_keys = Keys::of_drills();
         let inner = Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
         Ok(Self { inner: Arc::new(inner), drill: None, caller: None })
     }

@@ -175,7 +175,8 @@ mod tests {
 
     #[tokio::test]
     async fn callers_take_turns_with_their_pages() {
-        let (threads, order) = (ReadPool::start().unwrap(), Arc::new(Mutex::new(Vec::new())));
+        let threads = ReadPool::start().unwrap();
+        let order = Arc::new(Mutex::new(Vec::new()));
         let busy = threads.history.clone().try_acquire_owned().unwrap();
         let pages = [1_u8, 1, 1, 2].map(|host| {
             let order = order.clone();
@@ -202,7 +203,8 @@ mod tests {
 
     #[tokio::test]
     async fn flood_of_lists_starves_no_other_lane() {
-        let (threads, order) = (ReadPool::start().unwrap(), Arc::new(Mutex::new(Vec::new())));
+        let threads = ReadPool::start().unwrap();
+        let order = Arc::new(Mutex::new(Vec::new()));
         let busy = threads.history.acquire().await.unwrap();
         let pages = [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]).map(|lane| {
             let order = order.clone();

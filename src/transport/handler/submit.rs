@@ -29,7 +29,8 @@ impl<N: LedgerNode> Handler<N> {
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, Failure> {
-        let (class, orders) = (PriorityClass::of(&commands), orders_in(&commands));
+        let class = PriorityClass::of(&commands);
+        let orders = orders_in(&commands);
         let sharer = self.caller.as_ref().map_or(Sharer::Others, |(sharer, _)| *sharer);
         // Cancelling or stamping in a batch costs the log as much as ordering does.
         let charged = commands.iter().filter(|command| !command.is_confirmation()).count();

@@ -28,8 +28,10 @@ impl<N: LedgerNode> Issuance<N> {
         within: Duration,
     ) -> Result<v1::ListAccountOrdersResponse, Failure> {
         let deadline = Instant::now() + within;
-        let (account, states) = (validate::account_id(&request.account_id)?, validate::order_states(&request.states)?);
-        let (size, from) = (validate::page_size(request.page_size)?, validate::page_after(&request.page_token)?);
+        let account = validate::account_id(&request.account_id)?;
+        let states = validate::order_states(&request.states)?;
+        let size = validate::page_size(request.page_size)?;
+        let from = validate::page_after(&request.page_token)?;
         rights.check_account(&account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
         let is_wanted = move |order: &Order| matches_any(&states, wire::order_state(&order.state));
@@ -48,12 +50,15 @@ impl<N: LedgerNode> Issuance<N> {
         rights: &Rights,
         within: Duration,
     ) -> Result<v1::GetBalanceResponse, Failure> {
-        let (deadline, account) = (Instant::now() + within, validate::account_id(&request.account_id)?);
+        let deadline = Instant::now() + within;
+        let account = validate::account_id(&request.account_id)?;
         rights.check_account(&account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
-        let (mut unused, mut from) = (BTreeMap::<SeriesCode, u64>::new(), None);
+        let mut unused = BTreeMap::<SeriesCode, u64>::new();
+        let mut from = None;
         loop {
-            let (view, account) = (view.clone(), account.clone());
+            let view = view.clone();
+            let account = account.clone();
             let page = self.handler.look_up_page(deadline, move || view.balance_page(&account, from)).await?;
             page.unused.into_iter().for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
             from = page.next;

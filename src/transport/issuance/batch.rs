@@ -46,7 +46,8 @@ impl<N: LedgerNode> Handler<N> {
         rights: &Rights,
         stream: Option<&StreamOrder>,
     ) -> v1::SubmitBatchResponse {
-        let (deadline, within) = (batch.deadline, batch.deadline.saturating_duration_since(Instant::now()));
+        let deadline = batch.deadline;
+        let within = batch.deadline.saturating_duration_since(Instant::now());
         let mut commands = Vec::with_capacity(batch.commands.len());
         let bad: Vec<_> =
             batch.commands.into_iter().map(|checked| checked.map(|command| commands.push(command)).err()).collect();

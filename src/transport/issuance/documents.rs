@@ -28,7 +28,8 @@ impl<N: LedgerNode> Issuance<N> {
         rights: &Rights,
         within: Duration,
     ) -> Result<v1::ListAccountStampsResponse, Failure> {
-        let (deadline, query) = (Instant::now() + within, documents::stamp_query(request)?);
+        let deadline = Instant::now() + within;
+        let query = documents::stamp_query(request)?;
         rights.check_account(&query.account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
         let asked = query.clone();
@@ -69,11 +70,12 @@ impl<N: LedgerNode> Issuance<N> {
         rights: &Rights,
         within: Duration,
     ) -> Result<v1::RecordSealResponse, Failure> {
-        let (deadline, (code, document, file)) = (Instant::now() + within, documents::record_seal(request)?);
+        let deadline = Instant::now() + within;
+        let (code, document, file) = documents::record_seal(request)?;
         let (series, number) = self.genuine_serial(&code, within).await?;
         let sealed = SealedFile { series, number, document, file };
-        let (command, within) =
-            (DocumentCommand::RecordSeal(sealed).into(), deadline.saturating_duration_since(Instant::now()));
+        let command = DocumentCommand::RecordSeal(sealed).into();
+        let within = deadline.saturating_duration_since(Instant::now());
         let (receipt, outcome, present) = self.handler.execute_with_state(command, rights, within).await?;
         let count = match outcome {
             Outcome::SealRecorded { count } => count,
@@ -110,7 +112,8 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let listed = async { Ok(Response::new(self.account_stamps(request.get_ref(), &rights, within).await?)) };
         self.calls.list_account_stamps.count(listed).await
     }
@@ -119,12 +122,14 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::CheckSealingRequest>,
     ) -> Result<Response<v1::CheckSealingResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         self.calls.check_sealing.count(async { Ok(Response::new(self.sealing(&rights, within).await?)) }).await
     }
 
     async fn record_seal(&self, request: Request<v1::RecordSealRequest>) -> Result<Response<v1::RecordSealResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         self.calls.record_seal.count(async { Ok(Response::new(self.seal(request.get_ref(), &rights, within).await?)) }).await
     }
 }

@@ -22,8 +22,10 @@ impl<N: LedgerNode> Issuance<N> {
         rights: Rights,
         within: Duration,
     ) -> Result<v1::GetOrderResponse, Failure> {
-        let (until, mut budget) = (Instant::now() + within, CodeBudget::per_response(&rights));
-        let (id, consistency) = (validate::order_id(&request.order_id)?, validate::consistency(request.consistency)?);
+        let until = Instant::now() + within;
+        let mut budget = CodeBudget::per_response(&rights);
+        let id = validate::order_id(&request.order_id)?;
+        let consistency = validate::consistency(request.consistency)?;
         // A caller that may see an order may see its payments, as in `visible_payment`.
         let look_up = move |view: &N::View| {
             let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
@@ -38,7 +40,8 @@ impl<N: LedgerNode> Issuance<N> {
             // A receipt would bring back stamps that are void.
             let sale = sale.filter(|_| order.valid_stamps() == order.quantity.get());
             let totals = view.totals()?;
-            let (recovery, context) = (&totals.recovery, wire::refund_context(&totals));
+            let recovery = &totals.recovery;
+            let context = wire::refund_context(&totals);
             let series = if recovery.has_begun() { view.series(order.series)? } else { None };
             let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
             let shown: Vec<_> = payments.payments.iter().map(|it| with_refund(it, &context, rights.caller())).collect();
@@ -72,10 +75,12 @@ impl<N: LedgerNode> Issuance<N> {
         within: Duration,
     ) -> Result<v1::GetPaymentResponse, Failure> {
         let name = validate::payment_name(&request.gateway, &request.payment_id)?;
-        let (asked, consistency) = (name.clone(), validate::consistency(request.consistency)?);
+        let asked = name.clone();
+        let consistency = validate::consistency(request.consistency)?;
         let look_up = move |view: &N::View| {
             let Some(payment) = visible_payment(view, &asked, rights.caller())? else { return Ok(None) };
-            let (refund, context) = (view.refund(&payment.name)?, wire::refund_context(&view.totals()?));
+            let refund = view.refund(&payment.name)?;
+            let context = wire::refund_context(&view.totals()?);
             Ok(Some(with_refund(&(payment, refund), &context, rights.caller())))
         };
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;

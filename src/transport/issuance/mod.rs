@@ -58,8 +58,10 @@ impl<N: LedgerNode> Issuance<N> {
         about: fn(&Q) -> (&'static str, &str),
         response: fn(CommandResponse) -> Option<A>,
     ) -> Result<Response<A>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
-        let (command, deadline) = (validate(request.get_ref()).map_err(Failure::from)?, Instant::now() + within);
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let deadline = Instant::now() + within;
         let handler = self.handler.of_caller(&request, &self.calls);
         let responded = async {
             let command = rights.attribute(command)?;
@@ -234,12 +236,14 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     }
 
     async fn get_order(&self, request: Request<v1::GetOrderRequest>) -> Result<Response<v1::GetOrderResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         self.calls.get_order.count(async { Ok(Response::new(self.order(request.get_ref(), rights, within).await?)) }).await
     }
 
     async fn get_payment(&self, request: Request<v1::GetPaymentRequest>) -> Result<Response<v1::GetPaymentResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         self.calls.get_payment.count(async { Ok(Response::new(self.payment(request.get_ref(), rights, within).await?)) }).await
     }
 
@@ -247,13 +251,15 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::ListAccountOrdersRequest>,
     ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let listed = async { Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?)) };
         self.calls.list_account_orders.count(listed).await
     }
 
     async fn get_balance(&self, request: Request<v1::GetBalanceRequest>) -> Result<Response<v1::GetBalanceResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         self.calls.get_balance.count(async { Ok(Response::new(self.balance(request.get_ref(), &rights, within).await?)) }).await
     }
 
@@ -266,7 +272,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::VerifySerialRequest>,
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let verified = async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
         self.calls.verify_serial.count(verified).await
     }
@@ -280,7 +287,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let handler = self.handler.of_caller(&request, &self.calls);
-                let (rights, batch) = (Rights::of(&request), request.into_inner());
+                let rights = Rights::of(&request);
+                let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
                 let batch = handler.check_batch(batch, &rights, within).await;
                 Ok(Response::new(handler.submit_batch(batch, &rights, None).await))

@@ -207,7 +207,8 @@ impl<N: LedgerNode> Handler<N> {
         rights: &Rights,
         within: Duration,
     ) -> Result<(v1::Receipt, Outcome, Option<PresentState>), Failure> {
-        let (deadline, command) = (Instant::now() + within, rights.attribute(command)?);
+        let deadline = Instant::now() + within;
+        let command = rights.attribute(command)?;
         let (receipt, outcome) = self.execute(command.clone(), within).await?;
         let present = self.present_state((&command, receipt, &outcome), rights, deadline).await?;
         Ok((receipt, outcome, Some(present)))

@@ -34,8 +34,8 @@ impl<N: LedgerNode> Handler<N> {
 
 /// Returns the limit and the quota of `account`, or else of the portal.
 fn limit_of<V: LedgerView>(view: &V, portal: PortalName, account: Option<AccountId>) -> Result<Option<(u64, Quota)>, V::Error> {
-    let (of_portal, default) =
-        (view.quota_or_unused(QuotaHolder::Portal(portal))?, view.quota_or_unused(QuotaHolder::Default)?.terms());
+    let of_portal = view.quota_or_unused(QuotaHolder::Portal(portal))?;
+    let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
     let own = of_portal.terms();
     Ok(match account {
         Some(account) => own.account.or(default.account).zip(Some(view.quota_or_unused(QuotaHolder::Account(account))?)),

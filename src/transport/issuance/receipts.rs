@@ -88,7 +88,8 @@ impl<N: LedgerNode> Handler<N> {
             let look_up = move |view: &N::View| view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order));
             let log_index = executed.position.unwrap_or_default().log_index;
             if let Some(recorded) = self.read_after_write(log_index, deadline, look_up).await? {
-                (sale.amount, sale.details.fee) = (recorded.amount, recorded.details.fee);
+                sale.amount = recorded.amount;
+                sale.details.fee = recorded.details.fee;
             }
         }
         self.receipt_of_sale(sale, deadline).await
@@ -185,7 +186,8 @@ impl<N: LedgerNode> Handler<N> {
         for reply in &submitted.replies {
             if let Outcome::Refused(refusal) = reply.outcome {
                 if refusal == Refusal::ReceiptConflict {
-                    let (order, log_index) = (&order_id, reply.place.log_index);
+                    let order = &order_id;
+                    let log_index = reply.place.log_index;
                     tracing::error!(event = "receipt_conflict", order, log_index, "the ledger contradicts a genuine receipt");
                 }
                 return Err(Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id));
@@ -208,7 +210,8 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
         &self,
         request: Request<v1::RedeemReceiptRequest>,
     ) -> Result<Response<v1::RedeemReceiptResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let redeemed = async {
             let redeemed = self.handler.redeem(request.get_ref(), &rights, within).await;
             if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {

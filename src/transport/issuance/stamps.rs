@@ -83,7 +83,8 @@ impl<N: LedgerNode> StampService for Issuance<N> {
     }
 
     async fn get_stamp_qr(&self, request: Request<v1::GetStampQrRequest>) -> Result<Response<v1::GetStampQrResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let (_, extensions, v1::GetStampQrRequest { code, format }) = request.into_parts();
         let drawn = async {
             let format = ImageFormat::try_from(format).map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
@@ -128,7 +129,8 @@ fn draw(url: String, format: ImageFormat) -> Result<v1::GetStampQrResponse, Fail
 fn to_png(symbol: &QrCode) -> Result<Vec<u8>, png::EncodingError> {
     const _: () = assert!(QR_MODULE_PIXELS == u8::BITS);
     let modules = u32::try_from(symbol.width()).expect("a symbol has at most 177 modules a side");
-    let (side, inside) = (modules + 2 * QUIET_ZONE, QUIET_ZONE..QUIET_ZONE + modules);
+    let side = modules + 2 * QUIET_ZONE;
+    let inside = QUIET_ZONE..QUIET_ZONE + modules;
     let is_dark = |x: u32, y: u32| {
         inside.contains(&x)
             && inside.contains(&y)

@@ -28,7 +28,8 @@ impl<N: LedgerNode> Issuance<N> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
         let rights = Rights::of(&request);
-        let (handler, order) = (self.handler.of_caller(&request, &self.calls), StreamOrder::default());
+        let handler = self.handler.of_caller(&request, &self.calls);
+        let order = StreamOrder::default();
         let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.

@@ -161,7 +161,8 @@ fn look_up<V: LedgerView<Error = StorageError>>(
         Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
         None => None,
     };
-    let (recovery, found) = (view.totals()?.recovery, view.series(series)?);
+    let recovery = view.totals()?.recovery;
+    let found = view.series(series)?;
     // Another serial went onto a document in its place, so nothing is known of this one.
     let is_replaced = order.issue().is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
     if stamping.is_none() && is_replaced && recovery.has_begun() {

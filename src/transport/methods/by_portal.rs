@@ -61,7 +61,8 @@ mod tests {
 
     #[test]
     fn later_portals_are_counted_together_and_displace_nobody() {
-        let (counters, one) = (PortalCounters::default(), OrderCounts { shed: 1, ..OrderCounts::default() });
+        let counters = PortalCounters::default();
+        let one = OrderCounts { shed: 1, ..OrderCounts::default() };
         let portal = |number: usize| PortalName::new(&format!("p{number}")).unwrap();
         (0..limits::PORTAL_LABELS_MAX + 5).chain([0]).for_each(|number| counters.add(Some(portal(number)), one));
         counters.add(None, one);

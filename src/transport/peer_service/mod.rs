@@ -127,7 +127,8 @@ impl PeerService for Peers {
         let stopped = stopped(self.stop.clone());
         // A broken request ends the stream, because skipping it would lose its entries.
         let unread = Arc::new(Mutex::new(None));
-        let (found, node) = (unread.clone(), self.node.clone());
+        let found = unread.clone();
+        let node = self.node.clone();
         let requests = incoming
             .scan((), move |(), request| {
                 let request = request.inspect_err(|_| node.on_append_broken()).map_err(|status| *found.lock() = Some(status));
@@ -231,7 +232,8 @@ impl PeerService for Peers {
         self.refuse_if_capped()?;
         let call = self.calls.transfer_snapshot.start();
         self.check_member(request.metadata())?;
-        let ((reports, progress), snapshots) = (mpsc::channel(1), self.snapshots.clone());
+        let (reports, progress) = mpsc::channel(1);
+        let snapshots = self.snapshots.clone();
         // In its own task, a complete snapshot is installed even if the connection breaks.
         tokio::spawn(async move {
             let last = snapshots.resume(request.into_inner(), &reports).await;

@@ -89,7 +89,8 @@ impl SnapshotIntake {
     /// The inner error says why the snapshot failed verification.
     async fn install(&self, vote: Option<Vote>, snapshot: RocksSnapshot) -> Result<Result<SnapshotResponse, String>, Status> {
         let _reading = self.reading.lock().await;
-        let (ledger, meta) = (self.node.ledger(), snapshot.meta().clone());
+        let ledger = self.node.ledger();
+        let meta = snapshot.meta().clone();
         let index = |meta: &LedgerMeta| meta.applied.map(|applied| applied.index);
         // openraft ignores a snapshot that is not ahead, such as a retry after a lost response.
         if index(&meta) > index(&ledger.meta())

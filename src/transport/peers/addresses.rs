@@ -88,7 +88,8 @@ mod tests {
             position: Some(LogPosition { index: 5, ..LogPosition::default() }),
             membership: Some(Membership { nodes: at("old:1"), ..Membership::default() }),
         };
-        let (known, addresses) = (LedgerMeta { membership: Some(membership), ..LedgerMeta::default() }, Addresses::default());
+        let known = LedgerMeta { membership: Some(membership), ..LedgerMeta::default() };
+        let addresses = Addresses::default();
         let refusal =
             |claimed, recorded_at| addresses.check(2, claimed, recorded_at, &known).err().map(|failure| failure.reason);
         assert_eq!([refusal("old:1", 0), refusal("new:1", 5), refusal("new:1", 6)], [None, Some(Reason::DiskCopied), None]);

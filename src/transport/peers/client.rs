@@ -146,7 +146,8 @@ impl GrpcPeerLink {
                 unacknowledged_max,
             ))
         };
-        let (urgent, bulk) = (connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT))), connection(None));
+        let urgent = connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT)));
+        let bulk = connection(None);
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default(), snapshot_bytes_per_second: 0 }
     }
 
@@ -316,7 +317,8 @@ impl PeerLink for GrpcPeerLink {
         };
         let calls = self.calls.clone();
         Ok(stream::unfold(Some(responses), move |responses| {
-            let (pending, calls) = (pending.clone(), calls.clone());
+            let pending = pending.clone();
+            let calls = calls.clone();
             async move {
                 let mut responses = responses?;
                 let response = calls.count(next_response(&mut responses, &pending, timeout, &calls).await?);

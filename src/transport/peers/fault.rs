@@ -115,7 +115,8 @@ impl Fault {
     /// Classifies the status of a failed call to a peer port.
     pub(super) fn of_status(status: &Status) -> Self {
         let reason = status.get_details_error_info().map(|info| info.reason).unwrap_or_default();
-        let (is, message) = (|known: Reason| known.name() == reason, status.message());
+        let is = |known: Reason| known.name() == reason;
+        let message = status.message();
         let rejection = Rejection::from_status(status);
         let fault = match status.code() {
             _ if is(Reason::OtherCluster) || is(Reason::SameNode) => Self::new(Cause::WrongPeer, message),

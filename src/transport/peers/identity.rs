@@ -106,7 +106,8 @@ impl ClusterIdentity {
     /// `members` are the node ids of the configuration.
     #[must_use]
     pub fn new(data: Arc<DataDir>, members: impl IntoIterator<Item = u64>) -> Self {
-        let (members, peer_address) = (members.into_iter().collect(), Arc::from(""));
+        let members = members.into_iter().collect();
+        let peer_address = Arc::from("");
         Self {
             data,
             members,
@@ -259,7 +260,8 @@ impl ClusterIdentity {
     /// # Errors
     /// `MEMBER_REMOVED` if the caller says that it is a removed member of this cluster.
     pub(super) fn check_not_removed(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
-        let (caller, ours) = (Caller::from_metadata(metadata), self.data.identity());
+        let caller = Caller::from_metadata(metadata);
+        let ours = self.data.identity();
         if caller.cluster_id == ours.cluster_id { check_not_removed(&caller, &ours, known) } else { Ok(()) }
     }
 
@@ -293,7 +295,8 @@ impl ClusterIdentity {
 
     /// Binds this node to a cluster, durably.
     pub(super) async fn adopt(&self, cluster: Cluster) -> Result<(), StorageError> {
-        let (data, Cluster { id, name }) = (self.data.clone(), cluster.clone());
+        let data = self.data.clone();
+        let Cluster { id, name } = cluster.clone();
         let bound = tokio::task::spawn_blocking(move || data.set_cluster(&id, &name)).await;
         bound.map_err(|error| StorageError::Io { operation: "save the identity", cause: error.to_string() })??;
         let Cluster { id, name } = cluster;

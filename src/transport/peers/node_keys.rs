@@ -68,7 +68,8 @@ pub(in crate::transport) async fn record(node: &ClusterNode, peers: &GrpcPeers, 
     let Some(tls) = peers.identity().tls().filter(|_| node.leader_term().is_some() && node.level() >= FeatureLevel::TWO) else {
         return Ok(());
     };
-    let (deadline, status) = (Instant::now() + within, node.status());
+    let deadline = Instant::now() + within;
+    let status = node.status();
     let me = status.node_id;
     let ask = |MemberStatus { node_id, peer_address, .. }| async move {
         let (public_key, expires_at) = if node_id == me {
@@ -83,7 +84,8 @@ pub(in crate::transport) async fn record(node: &ClusterNode, peers: &GrpcPeers, 
     for change in join_all(status.members.into_iter().map(ask)).await.into_iter().flatten() {
         if !node.ledger().access().0.node_keys.has(&change) {
             node.change_access(AccessChange::NodeKey(change), None, deadline.saturating_duration_since(Instant::now())).await?;
-            let (member, key_hash) = (change.presented_by, hex::encode(&change.public_key[..8]));
+            let member = change.presented_by;
+            let key_hash = hex::encode(&change.public_key[..8]);
             tracing::info!(event = "node_key_recorded", member, key_hash, "recorded the key of a member's certificate");
         }
     }
@@ -131,7 +133,8 @@ pub(in crate::transport) fn describe_removal(
     identity: &ClusterIdentity,
     node_id: u64,
 ) -> Option<(&'static str, String)> {
-    let (tls, meta) = (identity.tls()?, ledger.meta());
+    let tls = identity.tls()?;
+    let meta = ledger.meta();
     let remaining: Vec<_> = meta.members().iter().filter(|member| member.node_id != node_id).cloned().collect();
     let open = |why: &str| format!("warning: the certificate of node {node_id} still opens the peer port, because {why}");
     let by_hand = "revoke it with `stampede key revoke --certificate FILE`";

@@ -68,7 +68,8 @@ impl SnapshotSender<'_> {
 
     /// Sends every file, to a peer of release 0.1.0.
     async fn send_whole(&self, within: Duration) -> Result<SnapshotResponse, SnapshotSendError> {
-        let ((outgoing, request), mut client) = (self.request(), self.client.clone());
+        let (outgoing, request) = self.request();
+        let mut client = self.client.clone();
         let feeding = async {
             self.feed(self.snapshot.chunks(), outgoing, within).await?;
             sleep(within).await;
@@ -95,7 +96,8 @@ impl SnapshotSender<'_> {
         outgoing: mpsc::Sender<Bytes>,
         within: Duration,
     ) -> Result<(), SnapshotSendError> {
-        let (mut chunks, mut throttle) = (pin!(chunks), Throttle::new(self.bytes_per_second));
+        let mut chunks = pin!(chunks);
+        let mut throttle = Throttle::new(self.bytes_per_second);
         while let Some(chunk) = chunks.next().await.transpose()? {
             throttle.admit(chunk.len() as u64).await;
             if timeout(within, outgoing.send(chunk)).await.map_err(|_| stalled(within))?.is_err() {

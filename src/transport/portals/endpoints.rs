@@ -103,7 +103,8 @@ fn describe(endpoint: Endpoint, restored_at_index: u64) -> admin::WebhookEndpoin
         EndpointState::Gone => admin::EndpointState::Gone,
         EndpointState::Removed => admin::EndpointState::Removed,
     };
-    let (exists, EndpointTarget { url, account_prefix, allowed_networks, ca_pem }) = (endpoint.exists(), endpoint.target);
+    let exists = endpoint.exists();
+    let EndpointTarget { url, account_prefix, allowed_networks, ca_pem } = endpoint.target;
     admin::WebhookEndpoint {
         portal: endpoint.portal.to_string(),
         version: endpoint.version,
@@ -195,7 +196,8 @@ impl Endpoints {
             }
             Change::State(number) => EndpointChange::SetState(state(*number)?),
             Change::ReplaySinceMs(since_ms) => {
-                let (since, reader) = (past_time("replay_since_ms", *since_ms)?, self.reader(deadline).await?);
+                let since = past_time("replay_since_ms", *since_ms)?;
+                let reader = self.reader(deadline).await?;
                 EndpointChange::Replay(self.handler.look_up_page(deadline, move || reader.position_at(since)).await?)
             }
             Change::Failures(action) => match admin::FailureAction::try_from(*action) {
@@ -212,7 +214,8 @@ impl Endpoints {
         rights: &Rights,
         deadline: Instant,
     ) -> Result<v1::Receipt, Failure> {
-        let (portal, version) = (portal(&asked.portal)?, asked.version);
+        let portal = portal(&asked.portal)?;
+        let version = asked.version;
         if version == 0 {
             return Err(Failure::invalid("version", "must be one higher than the endpoint's version, is 0"));
         }
@@ -251,7 +254,8 @@ impl EndpointService for Endpoints {
         request: Request<admin::ListEndpointsRequest>,
     ) -> Result<Response<admin::ListEndpointsResponse>, Status> {
         let listed = async {
-            let (name, within) = (&request.get_ref().portal, deadline::budget(request.metadata()));
+            let name = &request.get_ref().portal;
+            let within = deadline::budget(request.metadata());
             let only = (!name.is_empty()).then(|| portal(name)).transpose()?;
             let (mark, endpoints) = self.handler.read(Consistency::Linearizable, within, move |view| list(view, only)).await?;
             Ok(Response::new(admin::ListEndpointsResponse { mark: Some(mark), endpoints }))

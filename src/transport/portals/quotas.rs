@@ -45,7 +45,8 @@ fn command(request: &admin::SetQuotaRequest) -> Result<PortalCommand, Failure> {
     if version == 0 {
         return Err(Failure::invalid("terms.version", "must be one higher than the version in force, is 0"));
     }
-    let (of_portal, account) = (limit("terms.portal_limit", portal_limit)?, limit("terms.account_limit", account_limit)?);
+    let of_portal = limit("terms.portal_limit", portal_limit)?;
+    let account = limit("terms.account_limit", account_limit)?;
     Ok(PortalCommand::SetQuota { portal: portal(&request.portal)?, terms: QuotaTerms { version, portal: of_portal, account } })
 }
 
@@ -90,7 +91,8 @@ impl QuotaService for Quotas {
         request: Request<admin::ListQuotasRequest>,
     ) -> Result<Response<admin::ListQuotasResponse>, Status> {
         let listed = async {
-            let (only, within) = (portal(&request.get_ref().portal)?, deadline::budget(request.metadata()));
+            let only = portal(&request.get_ref().portal)?;
+            let within = deadline::budget(request.metadata());
             let (mark, listed) = self.handler.read(Consistency::Linearizable, within, move |view| list(view, only)).await?;
             Ok(Response::new(admin::ListQuotasResponse { mark: Some(mark), ..listed }))
         };

@@ -35,7 +35,8 @@ pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
 
 /// Returns the encoded message that a whole body describes.
 pub(super) fn message_of_body(described: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, Failure> {
-    let (mut encoder, mut json) = (Encoder::default(), serde_json::Deserializer::from_slice(body));
+    let mut encoder = Encoder::default();
+    let mut json = serde_json::Deserializer::from_slice(body);
     match json.deserialize_map(Root(&mut encoder, described)).and_then(|()| json.end()) {
         Ok(()) => Ok(encoder.bytes),
         // The slower way explains every fault, and takes a byte order mark or an empty body.
@@ -267,7 +268,8 @@ impl<'de> Visitor<'de> for Field<'_> {
             return self.wrong_type();
         }
         let Self { encoder, field, .. } = self;
-        let (count, max) = (items.size_hint().unwrap_or_default(), limits::BATCH_COMMANDS_MAX);
+        let count = items.size_hint().unwrap_or_default();
+        let max = limits::BATCH_COMMANDS_MAX;
         // Only a parsed list knows its length.
         for index in (0..max).take_while(|_| count <= max) {
             let item = items.next_element_seed(Field { encoder, field, is_item: true });

@@ -99,7 +99,8 @@ impl Rest {
         B: hyper::body::Body<Data = Bytes, Error: Into<StdError>> + Send + 'static,
         F: Future<Output = Result<Response<Body>, Infallible>> + Send + 'static,
     {
-        let (is_head, mut envelope) = (request.method() == Method::HEAD, Envelope::new(&request, remote, self.requires_tls));
+        let is_head = request.method() == Method::HEAD;
+        let mut envelope = Envelope::new(&request, remote, self.requires_tls);
         let (request, unread) = discard::rest_of_body_on_drop(request, limits::HTTP1_DISCARD_TIMEOUT);
         let dispatched = self.dispatch(request, remote, &mut envelope, call);
         async move {

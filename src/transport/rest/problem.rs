@@ -42,7 +42,8 @@ impl Problem {
     pub(crate) fn new(status: StatusCode, reason: &'static str, failure: Failure) -> Self {
         let mut problem = Self::from(failure);
         (problem.0.kind, problem.0.title) = type_and_title(reason);
-        (problem.0.status, problem.0.reason) = (status.as_u16(), reason);
+        problem.0.status = status.as_u16();
+        problem.0.reason = reason;
         problem
     }
 

@@ -27,7 +27,8 @@ impl Operation {
     fn new(service: &str, method: &Method, pool: &DescriptorPool) -> Option<Self> {
         let rpc = pool.get_service_by_name(service)?.methods().find(|rpc| rpc.name() == method.name)?;
         let grpc_path = format!("/{service}/{}", method.name).parse().ok()?;
-        let (name, route) = (method.name, method.route?);
+        let name = method.name;
+        let route = method.route?;
         let operation =
             Self { name, id: name.to_owned(), route, path: route.path.to_owned(), allowed: method.allowed, rpc, grpc_path };
         let is_complete = operation.path_fields().all(|field| operation.rpc.input().get_field_by_name(field).is_some());
@@ -83,7 +84,8 @@ impl Router {
     }
 
     fn add(&mut self, operation: Operation) -> Result<(), String> {
-        let (method, path) = (operation.route.method, &operation.path);
+        let method = operation.route.method;
+        let path = &operation.path;
         if self.at(path).any(|other| other.route.method == method) {
             return Err(format!("{method} {path} is the route of two methods"));
         }

@@ -44,7 +44,8 @@ fn values(mut message: &[u8]) -> Option<Vec<(u32, Encoded<'_>)>> {
 
 /// Returns the items of a list. One value may hold many numbers.
 fn items<'a>(field: &FieldDescriptor, values: impl Iterator<Item = Encoded<'a>>) -> Option<Vec<Encoded<'a>>> {
-    let (kind, mut items) = (field.kind().wire_type(), Vec::new());
+    let kind = field.kind().wire_type();
+    let mut items = Vec::new();
     for value in values {
         match value.bytes.filter(|_| kind != WireType::LengthDelimited) {
             Some(mut packed) => {
@@ -61,12 +62,14 @@ fn items<'a>(field: &FieldDescriptor, values: impl Iterator<Item = Encoded<'a>>)
 impl Serialize for Json<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let malformed = || S::Error::custom("a message is malformed");
-        let (values, mut object) = (values(self.1).ok_or_else(malformed)?, serializer.serialize_map(None)?);
+        let values = values(self.1).ok_or_else(malformed)?;
+        let mut object = serializer.serialize_map(None)?;
         for field in self.0.fields() {
             let number = field.number();
             let mut own = values.iter().filter(|(of, _)| *of == number).map(|(_, value)| *value);
             if field.is_list() {
-                let (kind, items) = (field.kind(), items(&field, own).ok_or_else(malformed)?);
+                let kind = field.kind();
+                let items = items(&field, own).ok_or_else(malformed)?;
                 object.serialize_entry(field.name(), &items.into_iter().map(|item| Field(&kind, item)).collect::<Vec<_>>())?;
             } else if let Some(value) = own.next_back().or_else(|| (!field.supports_presence()).then(Encoded::default)) {
                 object.serialize_entry(field.name(), &Field(&field.kind(), value))?;
@@ -80,7 +83,8 @@ struct Field<'a>(&'a Kind, Encoded<'a>);
 
 impl Serialize for Field<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (number, bytes) = (self.1.number, self.1.bytes.unwrap_or_default());
+        let number = self.1.number;
+        let bytes = self.1.bytes.unwrap_or_default();
         match self.0 {
             Kind::Bool => (number != 0).serialize(serializer),
             Kind::Int32 | Kind::Int64 => number.cast_signed().serialize(serializer),

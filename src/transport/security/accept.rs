@@ -76,7 +76,9 @@ impl Acceptor {
     pub fn accept(&self, tcp: TcpStream) -> (Stream, Remote) {
         let remote = Remote { address: tcp.peer_addr().ok().map(|address| address.ip()), ..Remote::default() };
         let (Self::Node(.., denials) | Self::Https(_, denials)) = self else { return (Stream::open(Open::of(tcp)), remote) };
-        let (acceptor, denials, Remote { address, proof }) = (self.clone(), denials.clone(), remote.clone());
+        let acceptor = self.clone();
+        let denials = denials.clone();
+        let Remote { address, proof } = remote.clone();
         let handshake = async move {
             let stalled = |_| Err(io::Error::new(ErrorKind::TimedOut, "it did not finish in time"));
             let opened = timeout(TLS_HANDSHAKE_TIMEOUT, acceptor.handshake(tcp)).await.unwrap_or_else(stalled);

@@ -73,7 +73,9 @@ impl Access {
     ) -> Self {
         let requires_tls = tls.is_some_and(|tls| tls.mode == TlsMode::Require);
         let cluster = tls.map(|tls| tls.current().cluster.clone()).unwrap_or_default();
-        let (tls, is_behind, recorder) = (tls.cloned(), Box::new(is_behind), OnceLock::new());
+        let tls = tls.cloned();
+        let is_behind = Box::new(is_behind);
+        let recorder = OnceLock::new();
         Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, tls, ledger, is_behind, denials, recorder })))
     }
 
@@ -113,7 +115,8 @@ impl Access {
         let path = request.uri().path();
         // Asked before the keys are read, so that those are at least as new.
         let is_behind = (policy.is_behind)();
-        let ((state, level), now) = (policy.ledger.access(), LedgerTime(clock::unix_ms()));
+        let (state, level) = policy.ledger.access();
+        let now = LedgerTime(clock::unix_ms());
         let note_use = |grant: &Grant| policy.note_use(grant, &state, level, now);
         let checked = policy.check(path, request.headers(), remote.proof(), (&state, now), note_use);
         let needs_current_keys = || match &checked {

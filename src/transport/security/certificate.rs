@@ -79,7 +79,8 @@ impl Certificate {
     pub fn parse(der: &[u8]) -> Result<Self, String> {
         let (_, parsed) = X509Certificate::from_der(der).map_err(|error| format!("is not an X.509 certificate: {error}"))?;
         let names = parsed.subject_alternative_name().map_err(|error| format!("has invalid alternative names: {error}"))?;
-        let (mut uris, mut hosts) = (Vec::new(), Vec::new());
+        let mut uris = Vec::new();
+        let mut hosts = Vec::new();
         for name in names.iter().flat_map(|names| &names.value.general_names) {
             match *name {
                 GeneralName::URI(uri) => uris.push(uri.to_owned()),

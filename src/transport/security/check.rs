@@ -32,7 +32,8 @@ pub(super) fn handshake(client: Arc<ClientConfig>, server: Arc<ServerConfig>, ho
     let failed = |error: std::io::Error| Error::General(error.to_string());
     let mut ends: [Connection; 2] = [ClientConnection::new(client, host)?.into(), ServerConnection::new(server)?.into()];
     while ends.iter().any(|end| end.is_handshaking()) {
-        let ([from, to], mut flight) = (&mut ends, Vec::new());
+        let [from, to] = &mut ends;
+        let mut flight = Vec::new();
         while from.wants_write() {
             from.write_tls(&mut flight).map_err(failed)?;
         }
@@ -67,7 +68,8 @@ pub(super) fn first_host(pair: &KeyPair) -> Option<ServerName<'static>> {
 impl Findings {
     /// `hosts` are those at which clients are known to call the server.
     pub(super) fn of_server(pair: &KeyPair, authorities: &[CertificateDer<'_>], hosts: &[String]) -> Self {
-        let (chain, named) = (pair.chain(), hosts_of(pair));
+        let chain = pair.chain();
+        let named = hosts_of(pair);
         let is_refused = |host: &&String| verified_host(pair, host).is_none();
         let mut mistakes = diagnosis::for_other_libraries(chain, authorities);
         mistakes.extend(hosts.iter().filter(is_refused).map(|host| {
@@ -103,7 +105,8 @@ impl Findings {
     /// # Errors
     /// It could call no node that has the same CAs.
     pub(crate) fn of_client(pair: Option<&KeyPair>, encoded: &[CertificateDer<'static>]) -> Result<Self, String> {
-        let (authorities, warnings) = (Authorities::new(encoded)?, diagnosis::of_authorities(encoded));
+        let authorities = Authorities::new(encoded)?;
+        let warnings = diagnosis::of_authorities(encoded);
         if let Some(pair) = pair {
             let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), Some(pair));
             let server = pair.server(Arc::new(Clients { authorities, need_certificate: true }), &[]);

@@ -56,7 +56,8 @@ struct Allowance {
 impl Allowance {
     fn log(&self, callers: &'static str, denial: Denial, from: Option<IpAddr>, message: &str) {
         let from = from.map_or_else(|| "local".to_owned(), |address| address.to_string());
-        let (line, mut logged) = (format!("{from} {message}"), self.logged.lock());
+        let line = format!("{from} {message}");
+        let mut logged = self.logged.lock();
         if logged.is_new(&line) {
             drop(logged);
             tracing::warn!(event = "access_denied", reason = denial.name(), from, "{message}");

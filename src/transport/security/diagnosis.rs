@@ -95,7 +95,8 @@ impl Link<'_> {
     }
 
     fn validity_problem(&self) -> Option<String> {
-        let (validity, now) = (self.certificate.validity(), UnixTime::now().as_secs());
+        let validity = self.certificate.validity();
+        let now = UnixTime::now().as_secs();
         let [from, until] = [validity.not_before, validity.not_after].map(|time| u64::try_from(time.timestamp()).unwrap_or(0));
         let expired = (now > until).then(|| format!("expired at {}", format_time(until)));
         expired.or_else(|| (now < from).then(|| format!("becomes valid only at {}", format_time(from))))

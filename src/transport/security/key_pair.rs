@@ -28,7 +28,8 @@ pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Stri
 
 /// Orders a chain as TLS sends it: the certificate at `own`, each one's issuer, and then the rest.
 pub(crate) fn order_chain(mut rest: Vec<CertificateDer<'static>>, own: usize) -> Vec<CertificateDer<'static>> {
-    let (mut chain, mut next) = (Vec::new(), Some(own));
+    let mut chain = Vec::new();
+    let mut next = Some(own);
     while let Some(der) = next.map(|index| rest.remove(index)) {
         let issuer = Certificate::parse(&der).map(|certificate| certificate.issuer);
         next = rest.iter().position(|other| Certificate::parse(other).map(|other| other.subject) == issuer);
@@ -50,7 +51,8 @@ impl KeyPair {
     pub fn from_pem(certificate: &str, key: &str) -> Result<Self, String> {
         let chain = read_certificates(certificate).map_err(|problem| format!("tls.crt {problem}"))?;
         let parsed = chain.iter().map(|der| Certificate::parse(der)).collect::<Result<Vec<_>, _>>()?;
-        let (keys, now) = (read_keys(key, &chain)?, UnixTime::now().as_secs());
+        let keys = read_keys(key, &chain)?;
+        let now = UnixTime::now().as_secs();
         let key_of = |certificate: &Certificate| {
             keys.iter().find(|key| key.public_key().is_some_and(|public| blake3::hash(&public) == certificate.public_key))
         };
@@ -88,7 +90,8 @@ impl KeyPair {
         let mut config = builder.with_cert_resolver(self.resolver());
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         // A resumed session would skip the check of a certificate that has expired meanwhile.
-        (config.session_storage, config.send_tls13_tickets) = (Arc::new(NoServerSessionStorage {}), 0);
+        config.session_storage = Arc::new(NoServerSessionStorage {});
+        config.send_tls13_tickets = 0;
         Arc::new(config)
     }
 }

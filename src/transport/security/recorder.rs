@@ -133,14 +133,16 @@ mod tests {
 
     #[tokio::test]
     async fn use_is_recorded_once_in_a_period_and_outlasts_the_loss_of_the_leader() {
-        let (has_leader, (sender, mut recorded)) = (Arc::new(AtomicBool::new(true)), tokio::sync::mpsc::unbounded_channel());
+        let has_leader = Arc::new(AtomicBool::new(true));
+        let (sender, mut recorded) = tokio::sync::mpsc::unbounded_channel();
         let is_led = has_leader.clone();
         let recorder = Arc::new(Recorder::new(Box::new(move |command| {
             let sent = is_led.load(Relaxed).then(|| sender.send(command).unwrap());
             std::future::ready(sent.ok_or(MemberError::NotLeader { leader: None })).boxed()
         })));
-        let (mut state, id, holder) =
-            (AccessState::default(), [1; 8], Caller::new(Role::Clerk, "a", Credential::ApiKey).unwrap());
+        let mut state = AccessState::default();
+        let id = [1; 8];
+        let holder = Caller::new(Role::Clerk, "a", Credential::ApiKey).unwrap();
         state.apply(AccessChange::CreateKey { id, secret: [2; 32], holder }, LedgerTime(0)).unwrap();
         let note = async |times: &[u64]| {
             times.iter().for_each(|at| recorder.note_use(id, &state, LedgerTime(*at)));

@@ -114,10 +114,12 @@ impl HttpBody for WatchedBody {
         let Self { body: open, grant, policy, checked_from, checks } = &mut *self;
         let Some(body) = open else { return Poll::Ready(None) };
         if Instant::now() >= *checked_from {
-            let ((state, level), now) = (policy.ledger.access(), LedgerTime(clock::unix_ms()));
+            let (state, level) = policy.ledger.access();
+            let now = LedgerTime(clock::unix_ms());
             if let Err(ended) = grant.check(&state, now) {
                 *open = None;
-                let (mut trailers, status) = (hyper::HeaderMap::new(), Failure::new(Reason::AccessRevoked, ended).status());
+                let mut trailers = hyper::HeaderMap::new();
+                let status = Failure::new(Reason::AccessRevoked, ended).status();
                 return Poll::Ready(Some(status.add_header(&mut trailers).map(|()| Frame::trailers(trailers))));
             }
             policy.note_use(grant, &state, level, now);
@@ -144,7 +146,8 @@ mod tests {
 
     #[test]
     fn credentials_end_at_the_exact_instant() {
-        let (mut state, caller) = (AccessState::default(), Caller::new(Role::Clerk, "desk", Credential::ApiKey).unwrap());
+        let mut state = AccessState::default();
+        let caller = Caller::new(Role::Clerk, "desk", Credential::ApiKey).unwrap();
         let revoked = RevokedName { holder: caller, valid_from_until: LedgerTime(0) };
         let key =
             LifeCycleChange::CreateExpiringKey { id: [1; 8], secret: [2; 32], holder: caller, expires_at: LedgerTime(2_000) };

@@ -50,8 +50,10 @@ impl Trust {
     }
 
     fn check(&mut self) -> io::Result<()> {
-        let (now, grace) = (UnixTime::now().as_secs(), TLS_DISTRUST_GRACE.as_secs());
-        let (is_reloaded, has_expiry) = (!self.tls.is_current(&self.verified_with), now > self.verified_until);
+        let now = UnixTime::now().as_secs();
+        let grace = TLS_DISTRUST_GRACE.as_secs();
+        let is_reloaded = !self.tls.is_current(&self.verified_with);
+        let has_expiry = now > self.verified_until;
         if is_reloaded || has_expiry {
             self.verified_with = self.tls.current();
             if !self.verified_with.trusts(&self.chain) {

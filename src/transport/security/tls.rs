@@ -208,7 +208,8 @@ impl Tls {
 
     /// Ends the connections with nodes that present one of `keys`, and opens no more to them.
     pub(crate) fn refuse(&self, keys: impl Iterator<Item = PublicKeyHash>) {
-        let (known, now) = (self.refused.load(), UnixTime::now().as_secs());
+        let known = self.refused.load();
+        let now = UnixTime::now().as_secs();
         let others = keys.filter(|key| !self.is_own(key));
         self.refused.store(Arc::new(others.map(|key| (key, known.get(&key).copied().unwrap_or(now))).collect()));
     }

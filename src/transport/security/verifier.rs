@@ -38,7 +38,8 @@ pub(super) struct Authorities {
 
 impl Authorities {
     pub(super) fn new(encoded: &[CertificateDer<'static>]) -> Result<Arc<Self>, String> {
-        let (mut roots, mut parsed) = (RootCertStore::empty(), Vec::new());
+        let mut roots = RootCertStore::empty();
+        let mut parsed = Vec::new();
         for der in encoded {
             parsed.push(Certificate::parse(der).map_err(|problem| format!("ca.crt {problem}"))?);
             roots.add(der.clone()).map_err(|error| format!("ca.crt is unusable: {error}"))?;

@@ -113,7 +113,8 @@ fn event_service<N: LedgerNode>(
     calls: &Arc<CallMetrics>,
     signals: &Signals,
 ) -> impl Fn(Request<Body>) -> CallResponse + Send + Sync + use<N> {
-    let (in_flight, stop) = (Arc::<InFlight>::default(), signals.stop.clone());
+    let in_flight = Arc::<InFlight>::default();
+    let stop = signals.stop.clone();
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
         let events =
             Events { handler, calls: calls.clone(), feed: feed.clone(), in_flight: in_flight.clone(), stop: stop.clone() };
@@ -135,7 +136,9 @@ fn grpc_services<N: LedgerNode>(
     calls: &Arc<CallMetrics>,
     signals: &Signals,
 ) -> Result<impl Fn(Request<Body>, &Remote) -> CallResponse + Send + Sync + use<N>, ServeError> {
-    let (limiter, node, stop) = (handler.limiter().clone(), handler.node().clone(), signals.stop.clone());
+    let limiter = handler.limiter().clone();
+    let node = handler.node().clone();
+    let stop = signals.stop.clone();
     let callbacks = || NodeCallbacks::new(node.clone());
     let events = event_service(&handler, feed, calls, signals);
     let stamps = StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
@@ -160,8 +163,8 @@ fn grpc_services<N: LedgerNode>(
     let real = LoadShed::new(service_of(handler.clone(), calls), limiter.clone(), calls.clone(), callbacks());
     let drills = LoadShed::new(per_drill(handler, calls, service_of), limiter, calls.of_drills().clone(), callbacks());
     let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
-    let (access, public_url) =
-        (listener.access.clone(), listener.public_url.as_deref().map(|url| PublicUrl::Configured(url.into())));
+    let access = listener.access.clone();
+    let public_url = listener.public_url.as_deref().map(|url| PublicUrl::Configured(url.into()));
     Ok(move |mut request: Request<Body>, remote: &Remote| {
         let revocable = match access.authorize(&mut request, remote) {
             Ok(revocable) => revocable,

@@ -49,7 +49,8 @@ impl health_server::Health for Health {
     type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
 
     async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
-        let (is_known, Signals { serving, stop }) = (self.knows(request.get_ref()), self.signals.clone());
+        let is_known = self.knows(request.get_ref());
+        let Signals { serving, stop } = self.signals.clone();
         // A watch that stayed open would keep the port from closing.
         let until_stop = WatchStream::new(serving).chain(stream::pending()).take_until(stopped(stop));
         let mut last = None;

@@ -47,7 +47,8 @@ impl Reflection {
 
     /// Returns the file that defines a service, a message, an enum, or a member of one.
     fn file_with_symbol(&self, symbol: &str) -> Option<FileDescriptor> {
-        let (pool, (parent, member)) = (&self.0, symbol.rsplit_once('.').unwrap_or_default());
+        let pool = &self.0;
+        let (parent, member) = symbol.rsplit_once('.').unwrap_or_default();
         let service =
             pool.get_service_by_name(parent).filter(|service| service.methods().any(|method| method.name() == member));
         let message = pool.get_message_by_name(parent).filter(|message| message.get_field_by_name(member).is_some());
@@ -59,7 +60,8 @@ impl Reflection {
 
 /// Encodes a file, and then everything that it imports.
 fn with_imports(file: FileDescriptor) -> Vec<Vec<u8>> {
-    let (mut files, mut next) = (vec![file], 0);
+    let mut files = vec![file];
+    let mut next = 0;
     while let Some(file) = files.get(next) {
         let imports: Vec<_> = file.dependencies().filter(|import| !files.contains(import)).collect();
         files.extend(imports);

@@ -87,7 +87,8 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
 
 /// The log does not keep `allow_placeholder`, which only the node that took the request reads.
 fn logged_stamp(source: &StampSource, document: DocumentDigest, reference: Option<DocumentRef>) -> Logged {
-    let (document_sha256, document_ref) = (document.as_bytes().to_vec(), DocumentRef::text_of(reference));
+    let document_sha256 = document.as_bytes().to_vec();
+    let document_ref = DocumentRef::text_of(reference);
     match source {
         StampSource::Order(order) => Logged::StampDocument(v1::StampDocumentRequest {
             order_id: order.to_string(),

@@ -107,7 +107,8 @@ pub fn payment_state(refund: Option<&Refund>) -> admin::PaymentState {
 /// `codes` are the order's serial codes, or empty if they are omitted.
 #[must_use]
 pub fn order(order: &Order, codes: Vec<String>) -> v1::Order {
-    let (settled, issue) = (order.settled(), order.issue());
+    let settled = order.settled();
+    let issue = order.issue();
     v1::Order {
         order_id: order.id.to_string(),
         account_id: order.account.as_str().to_owned(),

@@ -103,7 +103,8 @@ pub fn place_order(request: &v1::PlaceOrderRequest) -> Result<Command, BadField>
 
 pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    let (order, amount) = (order_id(&request.order_id)?, Rupiah::payment(request.amount_idr).field("amount_idr")?);
+    let order = order_id(&request.order_id)?;
+    let amount = Rupiah::payment(request.amount_idr).field("amount_idr")?;
     let negative = |_| BadField { field: "fee_idr", limit: Limit::Text("must not be negative") };
     let exclusive_id = (!request.exclusive_id.is_empty()).then(|| PaymentId::new(&request.exclusive_id));
     let details = PaymentDetails {
@@ -281,7 +282,9 @@ pub fn key_check(text: &str) -> Result<KeyCheck, BadField> {
 pub fn open_series(request: &admin::OpenSeriesRequest, key_check: KeyCheck) -> Result<Command, BadField> {
     let code = SeriesCode::new(&request.series_code).field("series_code")?;
     let first_number = StampNumber::new(request.first_number).field("first_number")?;
-    let (capacity, face_value_idr, window_ms) = (request.capacity, request.face_value_idr, request.payment_window_ms);
+    let capacity = request.capacity;
+    let face_value_idr = request.face_value_idr;
+    let window_ms = request.payment_window_ms;
     let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
     let terms = terms.and_then(|terms| terms.with_floor(request.floor));
     terms.map(Command::OpenSeries).map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
@@ -391,7 +394,8 @@ pub fn fixed_bytes<const N: usize>(field: &'static str, bytes: &[u8]) -> Result<
 /// # Errors
 /// `INVALID_FIELD` if it is out of range.
 pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
-    let (min, max) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
+    let min = limits::JOIN_TOKEN_VALID_MS_MIN;
+    let max = limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid = u64::try_from(valid_for_ms).ok().filter(|valid| (min..=max).contains(valid));
     valid.ok_or_else(|| Failure::invalid("valid_for_ms", format_args!("must be {min} to {max}, is {valid_for_ms}")))
 }

@@ -19,9 +19,11 @@ fn until_unpinned(cluster: &Cluster) {
 #[test]
 fn follower_backs_up_every_acknowledged_order_under_load() {
     let mut cluster = Cluster::running();
-    let (target, leader) = (Folder::new(), cluster.until_leader());
+    let target = Folder::new();
+    let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
-    let (address, admin) = (cluster.client_address(leader), cluster.admin_address(follower));
+    let address = cluster.client_address(leader);
+    let admin = cluster.admin_address(follower);
     sell(&cluster);
     place_orders(address.clone(), 49);
     let created = std::thread::scope(|scope| {
@@ -49,7 +51,8 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
 
 #[test]
 fn second_backup_sends_only_new_files_and_no_key() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     place_orders(cluster.client_address(1), 200);
     let output = target.run(&cluster, "create", &["-o", "json"]);
     assert_eq!(String::from_utf8_lossy(&output.stderr), "", "a small backup shows no progress");
@@ -79,7 +82,8 @@ fn second_backup_sends_only_new_files_and_no_key() {
 
 #[test]
 fn killed_backup_counts_for_nothing_and_can_be_repeated() {
-    let (mut cluster, target) = (one_node(), Folder::new());
+    let mut cluster = one_node();
+    let target = Folder::new();
     sell(&cluster);
     place_orders(cluster.client_address(1), 20);
     let running = target.start_slow_backup(&cluster, "2KiB");
@@ -113,8 +117,12 @@ fn killed_backup_counts_for_nothing_and_can_be_repeated() {
 
 #[test]
 fn another_clusters_target_and_backup_are_refused_by_name() {
-    let (ours, theirs, target, their_target) = (one_node(), one_node(), Folder::new(), Folder::new());
-    let (own, foreign) = (target.json(&ours, "create", &[]), their_target.json(&theirs, "create", &[]));
+    let ours = one_node();
+    let theirs = one_node();
+    let target = Folder::new();
+    let their_target = Folder::new();
+    let own = target.json(&ours, "create", &[]);
+    let foreign = their_target.json(&theirs, "create", &[]);
     let clusters = [&own, &foreign].map(|backup| backup["cluster_id"].as_str().unwrap());
     let before = target.contents();
     assert_refused(&target.run(&theirs, "create", &[]), 5, &clusters);
@@ -136,7 +144,8 @@ fn another_clusters_target_and_backup_are_refused_by_name() {
 
 #[test]
 fn litter_of_file_managers_is_ignored() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let id = id_of(&target.json(&cluster, "create", &[])).to_owned();
     let copies = ["._ID.json", "ID (1).json", "ID copy.json", "@eaDir/ID.json"]
         .map(|name| format!("backups/{}", name.replace("ID", &id)));
@@ -155,7 +164,8 @@ fn litter_of_file_managers_is_ignored() {
 
 #[test]
 fn bad_arguments_name_their_cause() {
-    let (cluster, target) = (Cluster::new(1), Folder::new());
+    let cluster = Cluster::new(1);
+    let target = Folder::new();
     let unmounted = target.path("missing/backups");
     let unmounted = unmounted.to_str().unwrap();
     assert_refused(&cluster.stampede(&["backup", "create", unmounted]), 1, &["cannot create", unmounted]);

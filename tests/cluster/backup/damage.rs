@@ -23,11 +23,14 @@ fn store(target: &Folder, manifest: &Manifest) -> String {
 
 #[test]
 fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
-    let (cluster, target, work) = (one_node(), Folder::new(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
+    let work = Folder::new();
     sell(&cluster);
     let created = target.json(&cluster, "create", &[]);
     let id = id_of(&created);
-    let ((name, table), manifest) = (target.newest_table(id), target.manifest_path(id));
+    let (name, table) = target.newest_table(id);
+    let manifest = target.manifest_path(id);
     let remove = |path: &Path| fs::remove_file(path).unwrap();
     type Damage = fn(&Path);
     let table_of_damage: [(&Path, Damage, [&str; 2], &str); 5] = [
@@ -57,7 +60,8 @@ fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
 
 #[test]
 fn manifest_that_contradicts_its_files_is_refused() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     sell(&cluster);
     let genuine = target.manifest(id_of(&target.json(&cluster, "create", &[])));
     type Edit = fn(&mut Manifest);
@@ -117,7 +121,8 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
 
 #[test]
 fn wrong_ledger_with_correct_hashes_is_refused() {
-    let (mut cluster, target) = (one_node(), Folder::new());
+    let mut cluster = one_node();
+    let target = Folder::new();
     sell(&cluster);
     target.json(&cluster, "create", &[]);
     cluster.kill(1);

@@ -33,7 +33,8 @@ fn shows_account(target: &Folder) -> bool {
 
 #[test]
 fn encrypted_backup_is_incremental_and_needs_an_identity() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let [ours, escrow, other] = ["ours", "escrow", "other"].map(|name| keygen(&cluster, name, &[]));
     place(&cluster);
     let first = target.json(&cluster, "create", &["--recipient", &ours.recipient, "--recipient", &escrow.recipient]);
@@ -109,8 +110,10 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
 
 #[test]
 fn encrypted_backup_and_archive_are_restored_with_an_identity() {
-    let (target, mut new) = (Folder::new(), NewCluster::of(1));
-    let (key, other) = (keygen(&new.cluster, "key", &[]), keygen(&new.cluster, "other", &[]));
+    let target = Folder::new();
+    let mut new = NewCluster::of(1);
+    let key = keygen(&new.cluster, "key", &[]);
+    let other = keygen(&new.cluster, "other", &[]);
     let mut old = scheduled_with(1, target.arg(), &[&format!("backup.recipients={}", key.recipient)]);
     sell_and_archive(&old);
     let order = sold(&old, "CPN");
@@ -131,8 +134,10 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
 
 #[test]
 fn keys_are_read_as_people_save_them_and_never_shown() {
-    let (cluster, target) = (one_node(), Folder::new());
-    let (key, quantum) = (keygen(&cluster, "key", &[]), keygen(&cluster, "quantum", &["--post-quantum"]));
+    let cluster = one_node();
+    let target = Folder::new();
+    let key = keygen(&cluster, "key", &[]);
+    let quantum = keygen(&cluster, "quantum", &["--post-quantum"]);
     let saved = fs::read_to_string(&key.file).unwrap();
     assert_eq!(fs::metadata(&key.file).unwrap().permissions().mode() & 0o777, 0o600);
     assert_refused(&cluster.stampede(&["backup", "keygen", &key.file]), 5, &["choose another name"]);

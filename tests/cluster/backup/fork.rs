@@ -76,14 +76,17 @@ fn order_id(number: u128) -> OrderId {
 }
 
 fn payment(order: OrderId, stamps: u32) -> Command {
-    let (gateway, payment_id) = (Gateway::new("manual").unwrap(), PaymentId::new(&order.to_string()).unwrap());
+    let gateway = Gateway::new("manual").unwrap();
+    let payment_id = PaymentId::new(&order.to_string()).unwrap();
     let amount = Rupiah::from_idr(10_000 * u64::from(stamps));
     Command::RecordPayment { payment: PaymentName { gateway, payment_id }, order, amount }
 }
 
 /// Places and pays an order.
 fn sale(number: u128, stamps: u32) -> Vec<Command> {
-    let (order, account, series) = (order_id(number), AccountId::new("007").unwrap(), SeriesCode::new("CPN").unwrap());
+    let order = order_id(number);
+    let account = AccountId::new("007").unwrap();
+    let series = SeriesCode::new("CPN").unwrap();
     vec![Command::PlaceOrder { order, account, series, quantity: Quantity::new(stamps).unwrap() }, payment(order, stamps)]
 }
 
@@ -131,7 +134,8 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
         let [first, second] = [sold(old, "CPN"), sold(old, "CPN")];
         old.json(None, &["stamp", "apply", first["order_id"].as_str().unwrap(), "--sha256", &"ab".repeat(32)]);
         let voided = old.json(None, &["order", "void", before["order_id"].as_str().unwrap(), "--yes"]);
-        let (name, amount) = (before["paid_by"].as_str().unwrap(), voided["refund_idr"].to_string());
+        let name = before["paid_by"].as_str().unwrap();
+        let amount = voided["refund_idr"].to_string();
         old.json(None, &["refund", "settle", name, "--amount-idr", &amount, "--reference", "t-1"]);
         (first, second)
     });
@@ -214,7 +218,8 @@ fn long_histories_are_listed_in_every_format_and_shared_payments_count_once() {
 fn references_and_seals_are_listed_with_their_order() {
     let (old, [one, two]) = copies();
     let [document, file] = [7, 8].map(|byte| DocumentDigest::from_bytes([byte; 32]));
-    let (source, reference) = (StampSource::Order(order_id(1)), DocumentRef::new("INV-1").unwrap());
+    let source = StampSource::Order(order_id(1));
+    let reference = DocumentRef::new("INV-1").unwrap();
     let sealed = SealedFile { series: SeriesCode::new("CPN").unwrap(), number: StampNumber::new(0).unwrap(), document, file };
     let stamped = [DocumentCommand::Stamp { source, document, reference }, DocumentCommand::RecordSeal(sealed)];
     append(&one, 0, sale(1, 1).into_iter().chain(stamped.map(Command::from)).collect(), true);
@@ -224,7 +229,8 @@ fn references_and_seals_are_listed_with_their_order() {
         &compare(&old, &[&one, &two], 12, &["has forked"])["events"],
         &["event", "order_id", "sold_twice", "document_sha256", "document_ref", "sealed_sha256"],
     );
-    let (order, document) = (order_id(1).to_string(), document.to_string());
+    let order = order_id(1).to_string();
+    let document = document.to_string();
     assert_eq!(events[2], json!(["document_stamped", order, ["CPN:0-0"], document, "INV-1", null]));
     assert_eq!(events[3], json!(["seal_recorded", order, ["CPN:0-0"], document, null, file.to_string()]));
 }
@@ -306,7 +312,8 @@ fn recorded_fork_allows_a_floor_only_with_the_other_history() {
 fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
     let (old, [kept, other]) = copies();
     let [from, to] = [7, 8].map(|byte| SerialKey::from_bytes([byte; 32]).key_check());
-    let (code, first) = (SeriesCode::new("NEW").unwrap(), StampNumber::new(0).unwrap());
+    let code = SeriesCode::new("NEW").unwrap();
+    let first = StampNumber::new(0).unwrap();
     let terms = SeriesTerms::new(code, first, 10, 10_000, 60_000, from).unwrap();
     append(&kept, 0, vec![Command::RotateSerialKey { from, to }], true);
     append(&other, 0, vec![Command::OpenSeries(terms)], true);

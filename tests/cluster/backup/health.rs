@@ -102,7 +102,8 @@ fn damage_that_cannot_be_repaired_is_reported_until_it_is_gone() {
 
 #[test]
 fn another_clusters_target_degrades_a_healthy_cluster() {
-    let (mut old, target) = (Cluster::new(1), Folder::new());
+    let mut old = Cluster::new(1);
+    let target = Folder::new();
     // With the same serial key, the new cluster could open no series without a floor.
     old.write_key("08");
     old.start(1);
@@ -122,7 +123,9 @@ fn another_clusters_target_degrades_a_healthy_cluster() {
 #[test]
 fn node_makes_no_new_target_under_a_bare_mount_point() {
     let machine = Folder::new();
-    let (point, disk, folder) = (machine.path("mnt"), machine.path("disk"), machine.path("mnt/backups"));
+    let point = machine.path("mnt");
+    let disk = machine.path("disk");
+    let folder = machine.path("mnt/backups");
     fs::create_dir(&point).unwrap();
     let mut cluster = scheduled_with(1, folder.to_str().unwrap(), &[OFTEN]);
     sell_and_archive(&cluster);
@@ -149,7 +152,9 @@ fn node_makes_no_new_target_under_a_bare_mount_point() {
 #[test]
 fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
     let machine = Folder::new();
-    let (point, fstab, folder) = (machine.path("back ups"), machine.path("fstab"), machine.path("back ups/main"));
+    let point = machine.path("back ups");
+    let fstab = machine.path("fstab");
+    let folder = machine.path("back ups/main");
     fs::create_dir(&point).unwrap();
     let row = format!("server:/backups {} nfs defaults,nofail 0 0\n", point.display().to_string().replace(' ', "\\040"));
     fs::write(&fstab, format!("/dev/root / ext4 defaults 0 1\n{row}")).unwrap();
@@ -169,7 +174,8 @@ fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
 
 #[test]
 fn node_that_sees_another_folder_is_reported() {
-    let (shared, machine) = (Folder::new(), Folder::new());
+    let shared = Folder::new();
+    let machine = Folder::new();
     let mut cluster = scheduled_with(3, shared.arg(), &[OFTEN]);
     sell_and_archive(&cluster);
     let leader = cluster.until_leader();

@@ -29,7 +29,8 @@ fn start_archiving(cluster: &mut Cluster, target: &Folder) {
 /// Returns a node on an old copy of its disk, and a target with a backup that both histories share
 /// and two archived sales that the node has lost.
 fn reverted() -> (Cluster, Folder) {
-    let (mut cluster, target) = (one_node(), Folder::new());
+    let mut cluster = one_node();
+    let target = Folder::new();
     target.json(&cluster, "create", &[]);
     stop(&mut cluster);
     copy(&cluster.data_dir(1), &cluster.path("old"));
@@ -75,7 +76,8 @@ fn target_with_two_histories_is_neither_verified_nor_pruned() {
         for (key, content) in other.contents() {
             fs::write(target.path(&key), content).unwrap();
         }
-        let (before, words) = (target.contents(), ["holds two histories", id_of(&created), "audit segment"]);
+        let before = target.contents();
+        let words = ["holds two histories", id_of(&created), "audit segment"];
         assert_refused(&target.run(&cluster, "verify", &[]), 12, &words);
         assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 5, &words);
         assert!(target.contents() == before);
@@ -104,12 +106,14 @@ fn stale_backup_behind_the_archive_is_of_the_same_history() {
 
 #[test]
 fn prune_keeps_leases_and_a_segment_whose_history_is_unknown() {
-    let (mut cluster, target) = (one_node(), Folder::new());
+    let mut cluster = one_node();
+    let target = Folder::new();
     target.json(&cluster, "create", &[]);
     stop(&mut cluster);
     start_archiving(&mut cluster, &target);
     (0..2).for_each(|_| sell_and_archive(&cluster));
-    let (segments, newest) = (target.names("audit"), target.json(&cluster, "create", &[]));
+    let segments = target.names("audit");
+    let newest = target.json(&cluster, "create", &[]);
     cluster.kill(1);
     flip_a_bit(&target.path("audit").join(&segments[0]));
     fs::create_dir_all(target.path("leases")).unwrap();

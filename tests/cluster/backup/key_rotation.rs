@@ -53,7 +53,8 @@ fn rotate(cluster: &Cluster, key: u8) -> Output {
 
 /// Returns an order that has only the code of the series' first stamp, made with `key`.
 fn made_with(key: u8, series: &str) -> Value {
-    let (series, number) = (SeriesCode::new(series).unwrap(), StampNumber::new(0).unwrap());
+    let series = SeriesCode::new(series).unwrap();
+    let number = StampNumber::new(0).unwrap();
     json!({"codes": [serial_code::encode(&SerialKey::from_bytes([key; 32]), series, number).to_string()]})
 }
 
@@ -73,7 +74,8 @@ fn until_fails_with(cluster: &Cluster, args: &[&str], problem: &str) {
 /// Returns the arguments that send one node a notification of a payment for another system.
 fn foreign_notice(cluster: &Cluster, node: u64) -> Vec<String> {
     let body = json!({"id": "inv-1", "external_id": "of-another-system", "status": "PAID", "amount": 10_000}).to_string();
-    let (file, headers) = (cluster.path("notice.jsonl"), json!({"x-callback-token": XENDIT_TOKEN}));
+    let file = cluster.path("notice.jsonl");
+    let headers = json!({"x-callback-token": XENDIT_TOKEN});
     fs::write(&file, json!({"gateway": "xendit", "headers": headers, "body": body}).to_string()).unwrap();
     ["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(node)].map(str::to_owned).into()
 }
@@ -131,7 +133,8 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
     assert_refused(&rotate(&cluster, OLD), 5, &["SERIAL_KEY_REUSED"]);
     assert_eq!(cluster.json(None, &["series", "open", "MED", "--capacity", "10"])["replayed"], true);
     cluster.json(None, &["series", "open", "AAA", "--capacity", "10"]);
-    let (middle, new) = (sold(&cluster, "MED"), sold(&cluster, "AAA"));
+    let middle = sold(&cluster, "MED");
+    let new = sold(&cluster, "AAA");
     assert_eq!([code_of(&middle), code_of(&new)], [code_of(&made_with(OLD, "MED")), code_of(&made_with(NEW, "AAA"))]);
     for node in cluster.nodes() {
         let status = |order: &Value| {
@@ -176,7 +179,8 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     cluster.json(None, &open);
     let new = sold(&cluster, "NEW");
     start(&mut cluster, 3, &[OLD]);
-    let (server, id) = (cluster.client_address(3), new["order_id"].as_str().unwrap());
+    let server = cluster.client_address(3);
+    let id = new["order_id"].as_str().unwrap();
     until_fails_with(&cluster, &["stamp", "verify", code_of(&new), "--server", &server], &check(NEW));
     until_fails_with(&cluster, &["order", "get", id, "--server", &server], &check(NEW));
     assert_refused(&verify_at(&cluster, 3, &old), 0, &[]);
@@ -187,7 +191,8 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     assert_eq!(cluster.json(None, &["refund", "list"]).as_array().unwrap().len(), 1);
 
     restart(&mut cluster, 3, &[OLD, NEW]);
-    let (token, joiner) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let joiner = cluster.add();
     cluster.start_joining(joiner, &token);
     assert_eq!(cluster.wait(joiner).code(), Some(5));
     assert!(cluster.log(joiner).contains("lacks a serial key"), "{}", cluster.log(joiner));
@@ -231,15 +236,18 @@ fn restore_with_both_keys(args: &[&str]) -> Cluster {
 
 #[test]
 fn restore_and_recover_need_every_key_and_undo_no_rotation() {
-    let (folder, mut before) = (Folder::new(), String::new());
+    let folder = Folder::new();
+    let mut before = String::new();
     let (mut old, orders) = rotated(|cluster| before = cluster.statuses()[0]["applied"].to_string());
     assert_eq!(folder.json(&old, "create", &[])["later_key_checks"], json!([check(NEW)]));
-    let (old_file, new_file) = (key_file(&old, OLD), key_file(&old, NEW));
+    let old_file = key_file(&old, OLD);
+    let new_file = key_file(&old, NEW);
     assert_refused(&folder.run(&old, "verify", &["--key-file", &old_file]), 12, &[&check(NEW)]);
     folder.json(&old, "verify", &["--key-file", &new_file, "--key-file", &old_file]);
     old.kill(1);
 
-    let (data_dir, copy) = (old.data_dir(1), folder.copy());
+    let data_dir = old.data_dir(1);
+    let copy = folder.copy();
     let table: [(&[&str], _); 3] = [
         (&["backup", "restore", folder.arg()], ["issued", "issued"]),
         (&["backup", "restore", copy.arg(), "--through", &before], ["issued", "gap"]),

@@ -21,7 +21,8 @@ fn make_old(path: &Path) {
 
 #[test]
 fn keeps_what_the_flags_say_and_exactly_its_files() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let ids = [(); 3].map(|()| sell_and_back_up(&cluster, &target));
     fs::write(target.path("files/notes.txt"), "not ours").unwrap();
     let before = target.contents();
@@ -45,7 +46,8 @@ fn keeps_what_the_flags_say_and_exactly_its_files() {
 
 #[test]
 fn keeps_the_last_good_backup() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let ids = [(); 3].map(|()| sell_and_back_up(&cluster, &target));
     let (_, shared_by_all) = target.newest_table(&ids[0]);
     flip_a_bit(&shared_by_all);
@@ -62,7 +64,8 @@ fn keeps_the_last_good_backup() {
 
 #[test]
 fn spares_a_backup_in_progress_until_it_is_abandoned() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     sell(&cluster);
     let running = target.start_slow_backup(&cluster, "1KiB");
     until("a file is stored", || !target.names("files").is_empty());
@@ -72,7 +75,8 @@ fn spares_a_backup_in_progress_until_it_is_abandoned() {
     let pruned = target.json(&cluster, "prune", &["--keep-last", "1"]);
     assert_eq!((pruned["in_progress"].as_array().unwrap().len(), target.names("files")), (1, files));
 
-    let (old_part, new_part) = (target.path("files/a#1"), target.path("files/b#1"));
+    let old_part = target.path("files/a#1");
+    let new_part = target.path("files/b#1");
     [&old_part, &new_part].iter().for_each(|part| fs::write(part, "partial").unwrap());
     make_old(&old_part);
     make_old(&target.path("pending").join(&target.names("pending")[0]));
@@ -83,7 +87,8 @@ fn spares_a_backup_in_progress_until_it_is_abandoned() {
 
 #[test]
 fn backup_waits_for_a_prune_and_resends_what_it_removed() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let first = sell_and_back_up(&cluster, &target);
     let marker = target.path("pruning/running");
     fs::create_dir(target.path("pruning")).unwrap();

@@ -71,7 +71,8 @@ fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
     // Each follower dies as it receives the payment, so only the leader's log has it.
     let followers: Vec<u64> = old.nodes().into_iter().filter(|node| *node != leader).collect();
     followers.iter().for_each(|node| old.arm_crash_point(*node, "log.append.before_write"));
-    let (id, server) = (placed["order_id"].as_str().unwrap(), old.client_address(leader));
+    let id = placed["order_id"].as_str().unwrap();
+    let server = old.client_address(leader);
     let paid = old.stampede(&["order", "pay", id, "--gateway", "manual", "--server", &server, "--timeout", "3s"]);
     assert!(!paid.status.success());
     old.kill(leader);
@@ -88,7 +89,8 @@ fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
 #[test]
 fn committed_entries_that_only_the_log_has_are_kept() {
     let mut old = one_node();
-    let (dir, stale) = (dir_of(&old, 1), old.path("stale-ledger"));
+    let dir = dir_of(&old, 1);
+    let stale = old.path("stale-ledger");
     old.kill(1);
     assert!(
         std::process::Command::new("cp").arg("-a").arg(old.data_dir(1).join("ledger")).arg(&stale).status().unwrap().success()

@@ -10,7 +10,8 @@ use crate::harness::{Cluster, until};
 
 #[test]
 fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
-    let (mut old, folder) = (Cluster::running(), Folder::new());
+    let mut old = Cluster::running();
+    let folder = Folder::new();
     let kept = sold(&old, "CPN");
     let unpaid = old.json(None, &["order", "place", "--series", "CPN", "--quantity", "1"]);
     folder.json(&old, "create", &[]);
@@ -114,7 +115,8 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
 
     let first_paid = chrono::DateTime::from_timestamp_millis(payments[0]["ledger_time_ms"].as_i64().unwrap()).unwrap();
     let in_jakarta = format!("{:?}", first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap()));
-    let (earlier, restore) = (NewCluster::of(1), ["backup", "restore", folder.arg()]);
+    let earlier = NewCluster::of(1);
+    let restore = ["backup", "restore", folder.arg()];
     let refusals: [(&[&str], _, &[&str]); 6] = [
         (&["--no-archive", "--floor", "CPN=2"], 5, &["too low", "below 6"]),
         (&["--until", &in_jakarta, "--floor", "CPN=5"], 5, &["too low", "below 6"]),
@@ -149,7 +151,9 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
 
 #[test]
 fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
-    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let mut old = one_node();
+    let folder = Folder::new();
+    let new = NewCluster::of(1);
     sell(&old);
     let backup = folder.json(&old, "create", &[]);
     old.kill(1);
@@ -174,7 +178,9 @@ fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
 
 #[test]
 fn killed_restore_cannot_be_started_and_can_be_repeated() {
-    let (mut old, folder, mut new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let mut old = one_node();
+    let folder = Folder::new();
+    let mut new = NewCluster::of(1);
     let order = sold(&old, "CPN");
     folder.json(&old, "create", &[]);
     old.kill(1);

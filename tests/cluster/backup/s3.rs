@@ -120,7 +120,8 @@ impl Server {
 /// Places enough orders for a table that is sent in several parts.
 fn place_large_orders(cluster: &Cluster) {
     let order = |_| {
-        let (order_id, account_id) = (uuid::Uuid::now_v7().to_string(), "a".repeat(ACCOUNT_ID_CHARS_MAX));
+        let order_id = uuid::Uuid::now_v7().to_string();
+        let account_id = "a".repeat(ACCOUNT_ID_CHARS_MAX);
         let order = PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
         v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }
     };
@@ -139,7 +140,8 @@ fn place_large_orders(cluster: &Cluster) {
 #[test]
 fn create_list_verify_and_prune_in_s3() {
     let Some(s3) = Server::start() else { return };
-    let (cluster, other) = (one_node(), one_node());
+    let cluster = one_node();
+    let other = one_node();
     place_large_orders(&cluster);
     let first = s3.json(&cluster, &["create", TARGET]);
     assert!(first["size_bytes"].as_u64() > Some(BACKUP_PART_BYTES as u64), "a table must need several parts: {first}");

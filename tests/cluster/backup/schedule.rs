@@ -39,7 +39,8 @@ fn archive_continues_across_a_change_of_leader() {
     let target = Folder::new();
     let mut cluster = scheduled(3, target.arg(), "1h");
     sell_and_archive(&cluster);
-    let (leader, backups) = (cluster.until_leader(), target.ids(&cluster));
+    let leader = cluster.until_leader();
+    let backups = target.ids(&cluster);
     cluster.kill(leader);
     let successor = cluster.until_leader();
     sell_and_archive(&cluster);
@@ -54,16 +55,20 @@ fn archive_continues_across_a_change_of_leader() {
 
 #[test]
 fn damaged_archive_is_refused_and_old_segments_are_pruned() {
-    let (target, their_target) = (Folder::new(), Folder::new());
-    let (mut cluster, other) = (scheduled(1, target.arg(), "1h"), scheduled(1, their_target.arg(), "1h"));
+    let target = Folder::new();
+    let their_target = Folder::new();
+    let mut cluster = scheduled(1, target.arg(), "1h");
+    let other = scheduled(1, their_target.arg(), "1h");
     (0..3).for_each(|_| sell_and_archive(&cluster));
     (0..2).for_each(|_| sell_and_archive(&other));
-    let (first, newer) = (target.ids(&cluster).remove(0), target.json(&cluster, "create", &[]));
+    let first = target.ids(&cluster).remove(0);
+    let newer = target.json(&cluster, "create", &[]);
     let covered = target.names("audit");
     sell_and_archive(&cluster);
     cluster.kill(1);
 
-    let (name, last) = (&covered[0], target.names("audit").pop().unwrap());
+    let name = &covered[0];
+    let last = target.names("audit").pop().unwrap();
     let segment = target.path("audit").join(name);
     let intact = fs::read(&segment).unwrap();
     let assert_broken = |words: &[&str]| assert_refused(&target.run(&cluster, "verify", &[&first]), 12, words);

@@ -8,7 +8,8 @@ use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
 
 #[test]
 fn replay_starts_from_the_newest_verified_backup() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let back_up = || {
         sell(&cluster);
         id_of(&target.json(&cluster, "create", &[])).to_owned()
@@ -44,7 +45,8 @@ fn replay_starts_from_the_newest_verified_backup() {
 
 #[test]
 fn target_that_takes_no_mark_still_verifies() {
-    let (cluster, target) = (one_node(), Folder::new());
+    let cluster = one_node();
+    let target = Folder::new();
     let id = id_of(&target.json(&cluster, "create", &[])).to_owned();
     // A folder in the mark's place fails the write, for root too.
     fs::create_dir_all(target.path(&format!("verified/{id}.json/blocked"))).unwrap();

@@ -79,10 +79,12 @@ fn export_resumes_at_another_node_and_verifies_offline() {
 
 #[test]
 fn state_folder_resumes_across_commands_and_refuses_another_cluster() {
-    let (cluster, dir) = (Cluster::running(), tempfile::tempdir().unwrap());
+    let cluster = Cluster::running();
+    let dir = tempfile::tempdir().unwrap();
     let paths = ["", "state", "audit.jsonl", "missing"].map(|name| dir.path().join(name).display().to_string());
     let [root, state, file, missing] = paths.each_ref().map(String::as_str);
-    let (check, verify) = (["check", "invariants", "--state-dir", state], ["audit", "verify", file, "--state-dir", state]);
+    let check = ["check", "invariants", "--state-dir", state];
+    let verify = ["audit", "verify", file, "--state-dir", state];
     let first = cluster.json(None, &check);
     assert_eq!(first["resumed_after"], Value::Null);
     place_orders(cluster.client_address(cluster.until_leader()), 20);

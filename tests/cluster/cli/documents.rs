@@ -88,7 +88,8 @@ fn sealed_by_hand(cluster: &Cluster, file: &[u8], code: &str) -> Vec<u8> {
     let sealed = [file, head(file.len() + head(0).len()).as_bytes(), b"<>"].concat();
     let [document, seal] = [file, &sealed].map(|bytes| hex::encode(Sha256::digest(bytes)));
     let body = json!({ "document_sha256": document, "sealed_sha256": seal }).to_string();
-    let (line, headers) = (format!("POST /v1/stamps/{code}/seals"), ["Content-Type: application/json"]);
+    let line = format!("POST /v1/stamps/{code}/seals");
+    let headers = ["Content-Type: application/json"];
     assert_eq!(
         http::send(&cluster.client_address(cluster.until_leader()), &line, &headers, body.as_bytes()).unwrap().status,
         200
@@ -111,7 +112,8 @@ fn refusals_use_no_stamp_and_write_nothing(user: &User) {
     std::os::unix::fs::symlink("letter.pdf", at("soft.pdf")).unwrap();
     std::os::unix::fs::symlink("gone/out.pdf", at("broken.pdf")).unwrap();
     let files = || fs::read_dir(&user.folder).unwrap().count();
-    let (files_before, unused_before) = (files(), user.unused());
+    let files_before = files();
+    let unused_before = user.unused();
     for (arguments, code, messages) in [
         ("--file gone.pdf --out out.pdf", 1, &["cannot read gone.pdf"][..]),
         ("--file notes.txt --out out.pdf", 1, &["NOT_A_PDF", "omit --out"]),
@@ -148,7 +150,8 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
     user.run(5, &format!("{APPLY} --file out.pdf --out other.pdf"), &["PDF_IS_PREVIEW"]);
     user.run(5, &format!("{APPLY} --file out.pdf"), &["is a preview", "--yes"]);
     assert_eq!((user.unused(), user.verdicts(12, &user.read("out.pdf"))), (json!(3), vec!["no_stamp".to_owned()]));
-    let (first, bytes) = (user.json(0, &format!("{apply} --max-bytes 1MB")), user.read("out.pdf"));
+    let first = user.json(0, &format!("{apply} --max-bytes 1MB"));
+    let bytes = user.read("out.pdf");
     assert_eq!((&first["replayed"], &first["out_sha256"]), (&json!(false), &json!(hex::encode(Sha256::digest(&bytes)))));
     assert!(bytes.starts_with(LETTER) && first["recovery_receipt"].is_string(), "{first}");
     user.run(0, &apply, &["no further stamp was used"]);
@@ -162,7 +165,8 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
 
     let by_digest = user.run(0, &format!("{APPLY} --file letter.pdf --ref copy-2 -o json"), &["--out"]);
     let by_digest: Value = serde_json::from_str(&by_digest).unwrap();
-    let (moved, order) = (user.read("out.pdf"), first["order_id"].as_str().unwrap());
+    let moved = user.read("out.pdf");
+    let order = first["order_id"].as_str().unwrap();
     let other = "--file letter.pdf --out out.pdf --ref copy-2";
     user.run(5, &format!("stamp apply {order} {other}"), &[first["code"].as_str().unwrap(), "no stamp was used"]);
     user.run(5, &format!("{apply} --ref copy-3"), &["no stamp was used"]);
@@ -263,13 +267,16 @@ fn context_reaches_a_sealer_over_tls_and_verification_needs_only_the_ca() {
     let (cluster, _ca) = secure(1);
     let sealer = Sealer::secure(&cluster);
     let admin = User::of(&cluster, &sealer.address, 1);
-    let (key, certs, contexts) = (cluster.path("shop.key"), cluster.path("certs"), cluster.path("contexts.toml"));
+    let key = cluster.path("shop.key");
+    let certs = cluster.path("certs");
+    let contexts = cluster.path("contexts.toml");
     admin.run(0, &format!("key create portal shop --file {}", key.display()), &[]);
     until("the node knows the key", || cluster.same_digest());
     admin.run(4, &format!("{APPLY} --file letter.pdf --out out.pdf"), &["--api-key-file"]);
 
     let user = User::new(|| alone(&contexts));
-    let (nodes, sealer) = (format!("--server {} --tls-dir {}", cluster.client_address(1), certs.display()), &sealer.address);
+    let nodes = format!("--server {} --tls-dir {}", cluster.client_address(1), certs.display());
+    let sealer = &sealer.address;
     user.run(0, &format!("context set shop {nodes} --api-key-file {} --sealer {sealer}", key.display()), &[]);
     let apply = format!("{APPLY} --file letter.pdf --out out.pdf");
     user.run(3, &format!("{apply} --context none --sealer https://{sealer}"), &["certificate", "--tls-dir"]);
@@ -295,7 +302,8 @@ fn scripted(responses: Vec<Vec<u8>>) -> (String, std::thread::JoinHandle<()>) {
     let address = listener.local_addr().unwrap().to_string();
     let serve = move || {
         for response in responses {
-            let (mut connection, mut body) = (BufReader::new(listener.accept().unwrap().0), vec![0; LETTER.len()]);
+            let mut connection = BufReader::new(listener.accept().unwrap().0);
+            let mut body = vec![0; LETTER.len()];
             let head: Vec<_> = connection.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
             connection.read_exact(&mut body).unwrap();
             assert!(
@@ -316,9 +324,12 @@ fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
     let sealed = |body: &[u8], hashed: &[u8]| {
         response(200, &format!("Stampede-Code: C\r\nStampede-Sha256: {}\r\n", hex::encode(Sha256::digest(hashed))), body)
     };
-    let (stamped, broken) = ([LETTER, b"update"].concat(), Vec::new);
-    let (good, exhausted) = (sealed(&stamped, &stamped), problem(409, "BALANCE_EXHAUSTED", "none"));
-    let (cut, shed) = (good[..good.len() - 1].to_vec(), problem(429, "OVERLOADED", "retry"));
+    let stamped = [LETTER, b"update"].concat();
+    let broken = Vec::new;
+    let good = sealed(&stamped, &stamped);
+    let exhausted = problem(409, "BALANCE_EXHAUSTED", "none");
+    let cut = good[..good.len() - 1].to_vec();
+    let shed = problem(429, "OVERLOADED", "retry");
     let folder = tempfile::tempdir().unwrap();
     for (responses, timeout, code, message) in [
         (vec![broken(), shed.clone(), response(502, "", b"proxy"), cut, good], "60s", 0, "retrying"),
@@ -331,7 +342,8 @@ fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
         (vec![shed], "3s", 8, "OVERLOADED"),
         (vec![problem(504, "OUTCOME_UNKNOWN", "unknown")], "3s", 6, "repeat the same command"),
     ] {
-        let (user, (sealer, server)) = (User::new(|| alone(&folder.path().join("none.toml"))), scripted(responses));
+        let user = User::new(|| alone(&folder.path().join("none.toml")));
+        let (sealer, server) = scripted(responses);
         user.run(
             code,
             &format!("{APPLY} --file letter.pdf --out out.pdf --ref a/1 --sealer {sealer} --timeout {timeout}"),

@@ -30,7 +30,8 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let csv = |list| String::from_utf8(cluster.stampede(&[list, "list", "-o", "csv"]).stdout).unwrap();
     assert!(csv("order").contains(",'-A1,CPN,1,10000,issued,20"), "{}", csv("order"));
 
-    let (due, added) = (csv("refund"), ["Reference;Status", "t-1;Sukses", "t-2;Gagal", "t-3;Sukses"]);
+    let due = csv("refund");
+    let added = ["Reference;Status", "t-1;Sukses", "t-2;Gagal", "t-3;Sukses"];
     let saved: String = due.lines().zip(added).map(|(line, more)| format!("{};{more}\r\n", line.replace(',', ";"))).collect();
     let file = cluster.path("payouts.csv");
     let settle = |text: &str| {
@@ -69,7 +70,8 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
     let pay = |order: &str, rest: &str| format!("order pay {order} --gateway bank {rest}");
     run(&pay(&first, "--payment-id p-1 --amount-idr 2000"));
     run("refund settle bank/p-1 --amount-idr 2000 --reference t-1");
-    let (wrong, true_payment) = (run("payment get bank/p-1"), pay(&first, "--payment-id p-1 --amount-idr 20141 --fee-idr 141"));
+    let wrong = run("payment get bank/p-1");
+    let true_payment = pay(&first, "--payment-id p-1 --amount-idr 20141 --fee-idr 141");
     let correct = |key: &str| format!("payment correct bank/p-1 --reason =typo --entry {} --yes", wrong[key].as_str().unwrap());
     assert_eq!([&true_payment, &correct("entry"), "payment correct bank/p-1 --reason typo"].map(exit_code), [1, 1, 5]);
     assert_eq!(

@@ -53,7 +53,8 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     });
     let check = |cluster: &Cluster, node| cluster.stampede_at(node, &["check", "invariants", "-o", "json"]);
     let failed = check(&cluster, node);
-    let (shown, messages) = (serde_json::from_slice::<Value>(&failed.stdout).unwrap(), String::from_utf8_lossy(&failed.stderr));
+    let shown = serde_json::from_slice::<Value>(&failed.stdout).unwrap();
+    let messages = String::from_utf8_lossy(&failed.stderr);
     let faults = json!([
         "the index of stamp holders (table 09) lacks entries: it has 0 of 1",
         "the index of stampings by account (table 1b) lacks entries: it has 0 of 1",

@@ -17,7 +17,9 @@ fn run(cluster: &Cluster, args: &[&str]) -> (i32, String, String) {
 
 /// Runs a command at a terminal, and types `reply`. Returns the exit code and the screen.
 fn at_terminal(cluster: &Cluster, args: &str, reply: &str) -> (i32, String) {
-    let (program, server, admin) = (env!("CARGO_BIN_EXE_stampede"), cluster.client_address(1), cluster.admin_address(1));
+    let program = env!("CARGO_BIN_EXE_stampede");
+    let server = cluster.client_address(1);
+    let admin = cluster.admin_address(1);
     let mut script = Command::new("script");
     script.args(["-qec", &format!("'{program}' {args} --server {server} --admin {admin}"), "/dev/null"]);
     let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).env("STAMPEDE_CONTEXT", "none").spawn().unwrap();
@@ -87,7 +89,8 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
     let cluster = Cluster::running();
     let (order, _) = buy(&cluster, "2");
     let stamped = || cluster.json(None, &["order", "get", &order])["stamped"].clone();
-    let (empty, digests) = (cluster.path("empty.pdf"), ["", "\n"].map(|text| hex::encode(Sha256::digest(text))));
+    let empty = cluster.path("empty.pdf");
+    let digests = ["", "\n"].map(|text| hex::encode(Sha256::digest(text)));
     fs::write(&empty, "").unwrap();
     let apply = format!("stamp apply {order} --file {}", empty.display());
     for document in

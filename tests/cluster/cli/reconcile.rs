@@ -195,7 +195,8 @@ fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
         reconcile(&cluster, "midtrans", statement(statuses), &format!("--column time=Dibuat {flags}"))
     };
     assert_eq!(counts(&run(&["Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
-    let (first, second) = (format!("midtrans/{order}"), format!("midtrans/{TRANSACTION}2"));
+    let first = format!("midtrans/{order}");
+    let second = format!("midtrans/{TRANSACTION}2");
     cluster.json(None, &["payment", "reverse", &first, "--kind", "chargeback", "--reference", "d-1", "--yes"]);
 
     assert_eq!(counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));

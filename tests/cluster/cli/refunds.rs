@@ -127,7 +127,8 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
 
     let events = String::from_utf8(run(&cluster, "events --limit 11").stdout).unwrap();
     let names: Vec<_> = events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["event"].clone()).collect();
-    let (opened, failed) = ("dispute_opened", "transfer_failed");
+    let opened = "dispute_opened";
+    let failed = "transfer_failed";
     assert_eq!(names[4..], [opened, opened, failed, failed, "payment_reversed", "order_voided", failed]);
     ok(&cluster, "check invariants");
 }

@@ -25,7 +25,8 @@ pub(super) fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
 }
 
 fn join(cluster: &mut Cluster) -> u64 {
-    let (token, node) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let node = cluster.add();
     cluster.start_joining(node, &token);
     node
 }
@@ -76,7 +77,8 @@ fn receiver_that_cannot_resume_gets_the_whole_snapshot() {
     cluster.until_started(1);
     cluster.form();
     write_and_purge(&cluster, 1, 150);
-    let (token, node) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let node = cluster.add();
     cluster.start_in(node, &[old, ("STAMPEDE_JOIN", token.as_ref())]);
     until("both hold the same", || cluster.same_digest());
     assert!(cluster.log(1).contains("snapshot_sending") && requested_bytes(&cluster, node).is_empty());

@@ -49,7 +49,8 @@ impl Shim {
     }
 
     fn start(&self, cluster: &mut Cluster, node: u64) {
-        let (library, ahead) = (self.library(), self.ahead());
+        let library = self.library();
+        let ahead = self.ahead();
         cluster.start_in(node, &[("LD_PRELOAD", library.as_os_str()), ("CLOCK_SHIM", ahead.as_os_str())]);
         cluster.until_started(node);
     }
@@ -98,7 +99,8 @@ fn exercise_node(cluster: &Cluster) -> Vec<(&'static str, String)> {
         let placed = json(&["order", "place", "--series", "CPN", "--quantity", quantity]);
         placed["order_id"].as_str().unwrap().to_owned()
     };
-    let (bought, voided) = (order("2"), order("1"));
+    let bought = order("2");
+    let voided = order("1");
     for (order, payment) in [(&bought, "p-1"), (&voided, "p-2"), (&bought, "p-3")] {
         json(&["order", "pay", order, "--gateway", "manual", "--payment-id", payment]);
     }

@@ -96,7 +96,8 @@ fn diverged_node_is_rebuilt_from_a_snapshot() {
 fn corrupt_copy_of_a_running_node_is_refused() {
     let mut cluster = Cluster::running();
     let [_, node, _] = by_role(&cluster);
-    let (snapshot, other) = (snapshot_disk(&cluster, node), cluster.add());
+    let snapshot = snapshot_disk(&cluster, node);
+    let other = cluster.add();
     fs::write(snapshot.join("ledger/CURRENT"), "damaged").unwrap();
     copy(&snapshot, &cluster.data_dir(other));
     assert_refuses(&mut cluster, other, 22, &format!("node {node} is a member at"));

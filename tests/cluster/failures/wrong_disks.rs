@@ -77,7 +77,8 @@ fn copied_disk_is_refused_at_any_address() {
 
 #[test]
 fn foreign_disk_is_refused_by_members_and_by_token() {
-    let (mut ours, mut theirs) = (Cluster::running(), Cluster::running());
+    let mut ours = Cluster::running();
+    let mut theirs = Cluster::running();
     let node = a_follower(&ours);
     ours.kill(node);
     theirs.kill(node);

@@ -51,9 +51,11 @@ fn assert_qr_leads_to(pdf: &Path, url: &str) {
 
 #[test]
 fn demo_pays_refunds_and_stamps_its_letter() {
-    let (folder, base) = (tempfile::tempdir().unwrap(), free_port_base());
+    let folder = tempfile::tempdir().unwrap();
+    let base = free_port_base();
     let stampede = || Command::new(env!("CARGO_BIN_EXE_stampede"));
-    let (path, mut command) = (folder.path().join("demo.txt"), stampede());
+    let path = folder.path().join("demo.txt");
+    let mut command = stampede();
     command.args(["demo", "--port-base", &base.to_string()]).env("TMPDIR", folder.path()).stdin(Stdio::null());
     let mut demo = Demo(command.stdout(fs::File::create(&path).unwrap()).spawn().unwrap());
     let printed = || fs::read_to_string(&path).unwrap();

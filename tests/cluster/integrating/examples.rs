@@ -122,7 +122,8 @@ fn values<'a>(printed: &'a str, word: &str) -> Vec<&'a str> {
 /// Asserts that the ledger has exactly the printed orders, each with one payment and its printed
 /// stamp, and that each stamp is on a saved PDF that verifies.
 fn assert_each_issued_once(cluster: &Cluster, printed: &str) {
-    let (orders, codes) = (values(printed, "order"), values(printed, "stamp"));
+    let orders = values(printed, "order");
+    let codes = values(printed, "stamp");
     let rows = |what| cluster.json(None, &[what, "list"]).as_array().unwrap().len();
     assert_eq!([rows("order"), rows("payment"), rows("refund"), codes.len()], [orders.len(), orders.len(), 0, orders.len()]);
     for (order, code) in orders.iter().zip(codes) {
@@ -159,7 +160,8 @@ fn python_example_survives_a_leader_kill() {
     let Some(python) = Python::new() else { return };
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
-    let (follower, sealer) = (leader % 3 + 1, Sealer::start(&cluster, &[]));
+    let follower = leader % 3 + 1;
+    let sealer = Sealer::start(&cluster, &[]);
     let [stdout, stderr] = ["purchase.out", "purchase.err"].map(|name| cluster.path(name));
     let read = |path: &Path| fs::read_to_string(path).unwrap();
 

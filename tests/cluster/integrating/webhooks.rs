@@ -18,7 +18,8 @@ fn post(cluster: &Cluster, node: u64, timeout: &str, invoice: &Value) -> (Option
 fn replay(cluster: &Cluster, node: u64, timeout: &str, notice: &Value) -> (Option<i32>, Value, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), notice.to_string()).unwrap();
-    let (address, path) = (cluster.webhook_address(node), file.path().to_str().unwrap());
+    let address = cluster.webhook_address(node);
+    let path = file.path().to_str().unwrap();
     let sent = cluster.stampede(&["webhook", "replay", path, "--webhook", &address, "--timeout", timeout, "-o", "json"]);
     let stderr = String::from_utf8_lossy(&sent.stderr).into_owned();
     (sent.status.code(), serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(), stderr)
@@ -163,7 +164,8 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
         "--timeout=1s",
         "-ojson",
     ]);
-    let (rows, said) = (serde_json::from_slice::<Value>(&sent.stdout).unwrap(), String::from_utf8_lossy(&sent.stderr));
+    let rows = serde_json::from_slice::<Value>(&sent.stdout).unwrap();
+    let said = String::from_utf8_lossy(&sent.stderr);
     assert_eq!([&rows[0]["outcome"], &rows[1]["outcome"]], ["unavailable", "recorded"], "{said}");
     assert!(sent.status.code() == Some(12) && said.contains("first lines: 2)"), "{said}");
 }
@@ -173,7 +175,8 @@ fn terminal_asks_before_recording_money_that_issues_nothing() {
     let cluster = Cluster::running();
     let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"].as_str().unwrap().to_owned();
     let pay = |amount: &str, reply: &str| {
-        let (program, server) = (env!("CARGO_BIN_EXE_stampede"), cluster.client_address(1));
+        let program = env!("CARGO_BIN_EXE_stampede");
+        let server = cluster.client_address(1);
         let line = format!(
             "'{program}' order pay {order} --gateway bank --payment-id p-{amount} --amount-idr {amount} --server {server}"
         );

@@ -56,7 +56,8 @@ impl Mock {
     fn start(tls: Arc<ServerConfig>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let state = Arc::new(Mutex::new(MockState { tls, response: settled(0), requests: Vec::new() }));
-        let (address, shared) = (listener.local_addr().unwrap(), Arc::downgrade(&state));
+        let address = listener.local_addr().unwrap();
+        let shared = Arc::downgrade(&state);
         std::thread::spawn(move || {
             while let (Ok((stream, _)), Some(state)) = (listener.accept(), shared.upgrade()) {
                 // A node that rejects the certificate or the response closes the connection.
@@ -109,7 +110,8 @@ fn file_setting(cluster: &Cluster, key: &str, content: &str) -> String {
 
 /// Starts a cluster of one node. `system_cas` replaces the system's CAs.
 fn start(cluster: &mut Cluster, mock: &Mock, system_cas: &Ca, more: &[&str]) {
-    let (keys, url) = (file_setting(cluster, "midtrans_keys_file", SERVER_KEY), format!("https://{}/", mock.address));
+    let keys = file_setting(cluster, "midtrans_keys_file", SERVER_KEY);
+    let url = format!("https://{}/", mock.address);
     fs::write(cluster.path("system.pem"), system_cas.pem()).unwrap();
     let mut command = cluster.command(1);
     command.args(["--set", &keys, "--set", &format!("gateways.midtrans_status_url={url}")]).args(more);
@@ -129,8 +131,10 @@ fn assert_unavailable(cluster: &Cluster, cause: &str) {
 
 #[test]
 fn payment_is_confirmed_only_by_a_trusted_server() {
-    let (trusted, system) = (ca("trusted"), ca("system"));
-    let (mut cluster, mock) = (Cluster::new(1), Mock::start(certificate(&system, "127.0.0.1")));
+    let trusted = ca("trusted");
+    let system = ca("system");
+    let mut cluster = Cluster::new(1);
+    let mock = Mock::start(certificate(&system, "127.0.0.1"));
     let ca_file = file_setting(&cluster, "midtrans_ca_file", &trusted.pem());
     start(&mut cluster, &mock, &system, &["--set", &ca_file]);
 
@@ -161,7 +165,8 @@ fn payment_is_confirmed_only_by_a_trusted_server() {
 #[cfg(target_os = "linux")]
 fn system_cas_are_trusted_without_a_ca_file() {
     let system = ca("system");
-    let (mut cluster, mock) = (Cluster::new(1), Mock::start(certificate(&ca("unknown"), "127.0.0.1")));
+    let mut cluster = Cluster::new(1);
+    let mock = Mock::start(certificate(&ca("unknown"), "127.0.0.1"));
     start(&mut cluster, &mock, &system, &[]);
     assert_unavailable(&cluster, "invalid peer certificate");
     mock.state.lock().tls = certificate(&system, "127.0.0.1");

@@ -23,7 +23,9 @@ fn followers(cluster: &Cluster) -> Vec<u64> {
 
 /// Sets the node's configured addresses through the leader.
 fn set_address(cluster: &Cluster, node: u64) -> Value {
-    let (id, peer, client) = (node.to_string(), cluster.peer_address(node), cluster.client_address(node));
+    let id = node.to_string();
+    let peer = cluster.peer_address(node);
+    let client = cluster.client_address(node);
     cluster.json(None, &["member", "set-address", &id, "--peer", &peer, "--client", &client, "--timeout", "60s"])
 }
 
@@ -64,7 +66,8 @@ fn assert_refused(output: &Output, code: i32, part: &str) {
 #[test]
 fn node_moves_before_or_after_the_command_without_an_election() {
     let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
-    let (nodes, term) = (followers(&cluster), cluster.statuses()[0]["term"].as_u64().unwrap());
+    let nodes = followers(&cluster);
+    let term = cluster.statuses()[0]["term"].as_u64().unwrap();
     let (_, first) = sell(&cluster);
 
     cluster.kill(nodes[0]);
@@ -92,7 +95,8 @@ fn member_that_missed_the_move_follows_the_moved_node() {
     restart_all(&mut cluster, &[]);
     cluster.form();
     until("all hold the same", || cluster.same_digest());
-    let (moved, lagging) = (4, 5);
+    let moved = 4;
+    let lagging = 5;
     cluster.kill(lagging);
     cluster.kill(moved);
     cluster.move_node(moved);
@@ -110,7 +114,8 @@ fn disk_left_at_the_old_address_is_refused() {
     let mut cluster = Cluster::running();
     let node = followers(&cluster)[0];
     cluster.kill(node);
-    let (id, elsewhere) = (node.to_string(), format!("127.0.0.1:{}", free_port()));
+    let id = node.to_string();
+    let elsewhere = format!("127.0.0.1:{}", free_port());
     cluster.json(None, &["member", "set-address", &id, "--peer", &elsewhere, "--timeout", "60s"]);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22));
@@ -199,7 +204,8 @@ fn late_node_drops_offline_addresses_that_have_changed_again() {
 #[test]
 fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     let mut cluster = Cluster::running();
-    let (free, taken) = (format!("127.0.0.1:{}", free_port()), cluster.peer_address(2));
+    let free = format!("127.0.0.1:{}", free_port());
+    let taken = cluster.peer_address(2);
     let set = |cluster: &Cluster, args: &[&str]| cluster.stampede(&[&["member", "set-address"], args].concat());
     let table: [(&[&str], i32, &str); 9] = [
         (&["1"], 2, "--peer"),
@@ -221,7 +227,8 @@ fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     assert!(!missing.exists());
 
     let nodes = followers(&cluster);
-    let (down, needed) = (nodes[0], nodes[1]);
+    let down = nodes[0];
+    let needed = nodes[1];
     cluster.kill(down);
     assert_refused(&set(&cluster, &[&needed.to_string(), "--peer", &free]), 5, "QUORUM_AT_RISK");
     assert_refused(&try_offline(&cluster, down, &[&format!("node.id={needed}")]), 5, &format!("belongs to node {down}"));

@@ -38,7 +38,8 @@ fn init_refuses_members_with_different_keys() {
 #[test]
 fn join_with_another_key_is_refused_and_keeps_its_token() {
     let mut cluster = Cluster::running();
-    let (token, node) = (cluster.token(), cluster.add());
+    let token = cluster.token();
+    let node = cluster.add();
     let mut command = cluster.command(node);
     command.args(["--join", &token, "--set", &other_key(&cluster)]);
     cluster.start_as(node, command);

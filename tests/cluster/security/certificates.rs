@@ -236,7 +236,8 @@ fn renewal_keeps_every_name_that_is_not_dropped() {
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
 fn authority(name: &str, valid_for_s: i64, issuer: Option<&Issuer>) -> Issuer {
-    let (mut params, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
+    let mut params = CertificateParams::default();
+    let key = KeyPair::generate().unwrap();
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let now = UnixTime::now().as_secs();
@@ -250,10 +251,14 @@ fn authority(name: &str, valid_for_s: i64, issuer: Option<&Issuer>) -> Issuer {
 #[test]
 fn expiry_of_a_ca_or_an_intermediate_ends_its_connections_while_the_node_runs() {
     let (cluster, ca) = secure(1);
-    let (own, lasting) = (PathBuf::from(ca.folder("localhost")), authority("lasting", 3_600, None));
-    let (root, middle) = (authority("root", 20, None), authority("middle", 20, Some(&lasting)));
+    let own = PathBuf::from(ca.folder("localhost"));
+    let lasting = authority("lasting", 3_600, None);
+    let root = authority("root", 20, None);
+    let middle = authority("middle", 20, Some(&lasting));
     let admins = [("root", &root), ("middle", &middle)].map(|(name, issuer)| {
-        let (mut params, key, folder) = (CertificateParams::default(), KeyPair::generate().unwrap(), cluster.path(name));
+        let mut params = CertificateParams::default();
+        let key = KeyPair::generate().unwrap();
+        let folder = cluster.path(name);
         params.subject_alt_names.push(SanType::URI(format!("spiffe://test/admin/{name}").try_into().unwrap()));
         fs::create_dir(&folder).unwrap();
         write(&folder, "tls.crt", &[&params.signed_by(&key, issuer).unwrap().pem(), &issuer.pem()]);

@@ -55,14 +55,17 @@ fn one_clerk_cannot_record_and_refund_a_trillion_alone() {
         lines.lines().flat_map(|line| serde_json::from_str::<Value>(line).unwrap()["commands"].as_array().unwrap().clone());
     let of_budi: Vec<_> =
         commands.filter(|it| it["caller"]["name"] == "budi").map(|it| it["approved"]["command"].clone()).collect();
-    let (paid, settled, failed) = ("RECORD_PAYMENT", "SETTLE_REFUND", "FAIL_TRANSFER");
+    let paid = "RECORD_PAYMENT";
+    let settled = "SETTLE_REFUND";
+    let failed = "FAIL_TRANSFER";
     assert_eq!(of_budi, [paid, paid, settled, failed, settled, "CORRECT_ENTRY", "REVERSE_PAYMENT", failed]);
 }
 
 #[test]
 fn only_the_clerk_who_claimed_a_refund_settles_it_and_the_portal_learns_no_name() {
     let (cluster, ca) = secure(1);
-    let ([ani, budi], shop) = (["ani", "budi"].map(|name| ca.client("clerk", name)), ca.client("portal", "shop"));
+    let [ani, budi] = ["ani", "budi"].map(|name| ca.client("clerk", name));
+    let shop = ca.client("portal", "shop");
     let placed = assert_ok(&run(&cluster, &shop, "order place --series CPN --account shop.1"));
     let order = placed["order_id"].as_str().unwrap();
     assert_ok(&run(&cluster, &ani, &format!("order pay {order} --gateway bank --payment-id p --amount-idr 5000")));

@@ -18,7 +18,8 @@ fn run(cluster: &Cluster, line: &str) -> Output {
 
 #[test]
 fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
-    let (cluster, manual) = (Cluster::new(1), repository_file("docs/operate/security.md"));
+    let cluster = Cluster::new(1);
+    let manual = repository_file("docs/operate/security.md");
     let block = manual.split("```sh\n").find(|block| block.starts_with("stampede cert create-ca")).unwrap();
     let lines: Vec<_> = block.split("```").next().unwrap().lines().filter_map(|line| line.strip_prefix("stampede ")).collect();
     let outputs: Vec<_> = lines.iter().map(|line| assert_ok(&run(&cluster, line))).collect();
@@ -55,7 +56,8 @@ fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
 #[test]
 fn context_replaces_all_flags() {
     let (cluster, ca) = secure(1);
-    let (server, admin) = (cluster.client_address(1), cluster.admin_address(1));
+    let server = cluster.client_address(1);
+    let admin = cluster.admin_address(1);
     assert_refused(&run(&cluster, "context set prod --tls-dir nowhere"), 4, "nowhere/ca.crt");
     assert_ok(&run(&cluster, &format!("context set prod --server https://{server} --admin {admin} --tls-dir certs/admin-ops")));
     assert_ok(&run(&cluster, "key create portal shop --file shop.key"));

@@ -130,7 +130,8 @@ fn http_ports_serve_https_and_the_webhook_port_reloads_its_own_certificate() {
 #[test]
 fn node_joins_with_its_certificate_and_a_stranger_is_refused_with_the_reason() {
     let (mut cluster, _ca) = secure(1);
-    let (node, token) = (cluster.add(), cluster.token());
+    let node = cluster.add();
+    let token = cluster.token();
     let stranger = Ca::new(cluster.path("other"), "test").node("localhost");
     let mut command = cluster.command(node);
     command.args(["--join", &token, "--set", &format!("security.tls_dir={stranger}")]);

@@ -13,7 +13,8 @@ fn operator_sees_no_orders_clerk_no_digests_and_auditor_no_codes() {
     if Command::new("curl").arg("--version").output().is_err() {
         return skip("curl");
     }
-    let ((cluster, ca), digest) = (secure(1), "ab".repeat(32));
+    let (cluster, ca) = secure(1);
+    let digest = "ab".repeat(32);
     cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.ani", "--order-id", ORDER]);
     cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"]);
     let stamped = cluster.json(None, &["stamp", "apply", ORDER, "--sha256", &digest, "--ref", "INV-7"]);

@@ -62,7 +62,8 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     let (mut cluster, ca) = secure(3);
     let [used, idle] = ["used.key", "idle.key"].map(|file| create(&cluster, file, &["auditor", "books"]));
     until("all nodes know the keys", || cluster.same_digest());
-    let (leader, auditor) = (cluster.until_leader(), ca.client("auditor", "books"));
+    let leader = cluster.until_leader();
+    let auditor = ca.client("auditor", "books");
     let follower = leader % 3 + 1;
     let at_follower = ["--admin", &cluster.admin_address(follower)];
     for _ in 0..5 {
@@ -144,7 +145,8 @@ fn set_clock(cluster: &Cluster, ahead_ms: i64) {
 #[test]
 fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
     let (cluster, ca) = secure(1);
-    let (certificate, colleague) = (ca.client("clerk", "leaver"), ca.client("clerk", "stayer"));
+    let certificate = ca.client("clerk", "leaver");
+    let colleague = ca.client("clerk", "stayer");
     let [first, second] = ["first.key", "second.key"].map(|file| create(&cluster, file, &["clerk", "leaver"]));
     let namesake = create(&cluster, "namesake.key", &["auditor", "leaver"]);
     for key in [&first, &second] {
@@ -253,7 +255,8 @@ fn mistakes_with_keys_are_named() {
     assert_refused(&run_with(&cluster, &fast, &["order", "place", "--series", "CPN"]), 4, "such as shopfast.buyer-1");
     sell(&cluster);
 
-    let (key, admin) = (fs::read_to_string(&fast.file).unwrap().trim().to_owned(), ca.folder("admin-ops"));
+    let key = fs::read_to_string(&fast.file).unwrap().trim().to_owned();
+    let admin = ca.folder("admin-ops");
     let as_admin = |flag: &str, value: &str| {
         let mut curl = Command::new("curl");
         curl.args(["--silent", "--noproxy", "*", "--write-out", " %{http_code}", flag, value]).current_dir(&admin);

@@ -80,10 +80,12 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
         return skip("standardwebhooks");
     }
     let (mut cluster, ca) = secure(3);
-    let (live, dead) = (Receiver::https(|_| Some(200)), Receiver::plain(|_| None));
+    let live = Receiver::https(|_| Some(200));
+    let dead = Receiver::plain(|_| None);
     only_an_admin_sets_an_endpoint(&cluster, &ca, &live, &dead);
     buy(&cluster, "rival.a");
-    let (stamped, voided) = (buy(&cluster, "shop.a"), buy(&cluster, "shop.b"));
+    let stamped = buy(&cluster, "shop.a");
+    let voided = buy(&cluster, "shop.b");
     cluster.json(None, &["stamp", "apply", &stamped, "--sha256", &"5a1e".repeat(16)]);
     cluster.json(None, &["order", "void", &voided, "--yes"]);
     until_all_delivered(&cluster, &live, "shop.", 0);
@@ -161,13 +163,15 @@ fn feed_shows_each_role_its_part(cluster: &Cluster, ca: &Ca, events: &[Value]) {
         json!(kinds),
         json!(["order.paid", "order.paid", "order.paid", "document.stamped", "order.voided", "refund.due"])
     );
-    let (shop, clerk) = (bearer(cluster, "portal", "shop"), bearer(cluster, "clerk", "desk"));
+    let shop = bearer(cluster, "portal", "shop");
+    let clerk = bearer(cluster, "clerk", "desk");
     let drill = bearer(cluster, "drill", "weekly");
     until("all nodes know the keys", || cluster.same_digest());
     let get = |node, options: &[&str], query: &str| {
         curl(ca, &format!("https://{}/v1/events?{query}", cluster.client_address(node)), options, None)
     };
-    let (mut paged, mut cursor) = (Vec::new(), String::new());
+    let mut paged = Vec::new();
+    let mut cursor = String::new();
     for node in [1, 2, 3, 1] {
         let (_, page) = get(node, &["--header", &shop], &format!("page_size=2&cursor={cursor}"));
         paged.extend(page["events"].as_array().unwrap().clone());
@@ -208,12 +212,15 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
     // While nothing happens, the leader records nothing.
     let last = feed(cluster, &[]).last().unwrap()["position"]["log_index"].as_u64();
     until("the deliveries are recorded", || endpoint(cluster, "shop")["next_log_index"].as_u64() > last);
-    let (recorded, (_, idle)) = (endpoint(cluster, "shop"), get(&shop, "start=now&wait_ms=2500"));
+    let recorded = endpoint(cluster, "shop");
+    let (_, idle) = get(&shop, "start=now&wait_ms=2500");
     assert_eq!((&idle["events"], &idle["has_more"], endpoint(cluster, "shop")), (&json!([]), &json!(false), recorded));
 
-    let (query, before) = (format!("wait_ms=30000&cursor={}", idle["next_cursor"].as_str().unwrap()), started());
+    let query = format!("wait_ms=30000&cursor={}", idle["next_cursor"].as_str().unwrap());
+    let before = started();
     std::thread::scope(|scope| {
-        let (get, query) = (&get, &query);
+        let get = &get;
+        let query = &query;
         let waiting = [&shop, &revoked].map(|key| scope.spawn(move || get(key, query)));
         until("both calls wait", || started() >= before + 2.0);
         cluster.json(None, &["key", "revoke", key["id"].as_str().unwrap()]);
@@ -229,7 +236,8 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
 
 fn failing_event_is_listed_and_blocks_no_other(cluster: &Cluster, live: &Receiver) {
     live.answer(|body| Some(if body["data"]["account_id"] == "shop.bad" { 422 } else { 200 }));
-    let (bad, good) = (buy(cluster, "shop.bad"), buy(cluster, "shop.good"));
+    let bad = buy(cluster, "shop.bad");
+    let good = buy(cluster, "shop.good");
     let last = feed(cluster, &[]).last().unwrap()["position"]["log_index"].as_u64();
     until("the cursor has passed both", || endpoint(cluster, "shop")["next_log_index"].as_u64() > last);
     assert!(live.deliveries().iter().any(|it| it.status == Some(200) && it.json()["data"]["order_id"] == good));

@@ -13,8 +13,9 @@ use crate::support::skip;
 #[test]
 fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     let (mut cluster, ca) = secure(3);
-    let (file, anonymous, holder) =
-        (cluster.path("books.key").display().to_string(), ca.anonymous(), ca.client("auditor", "pem"));
+    let file = cluster.path("books.key").display().to_string();
+    let anonymous = ca.anonymous();
+    let holder = ca.client("auditor", "pem");
     let created = cluster.json(None, &["key", "create", "auditor", "books", "--file", &file]);
     let key = fs::read_to_string(&file).unwrap().trim().to_owned();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
@@ -70,7 +71,8 @@ fn local_socket_gives_access_when_all_credentials_are_lost() {
     let (mut cluster, ca) = secure(1);
     cluster.json(None, &["key", "revoke", "--certificate", &ca.folder("admin-ops")]);
     assert_refused(&cluster.stampede(&["key", "list"]), 4, "revoked");
-    let (socket, file) = (cluster.data_dir(1).join("admin.sock"), cluster.path("rescue.key").display().to_string());
+    let socket = cluster.data_dir(1).join("admin.sock");
+    let file = cluster.path("rescue.key").display().to_string();
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     cluster.tls_dir = None;
     cluster
@@ -105,7 +107,8 @@ fn grpcurl_connects_as_the_manual_says() {
     let manual = repository_file("docs/operate/credentials.md");
     let example = manual.split("```sh\n").find(|block| block.starts_with("grpcurl")).unwrap().split("```").next().unwrap();
     let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
-    let (header, folder) = (r#"-H "authorization: Bearer $(cat shop.key)""#, ca.client("portal", "shop"));
+    let header = r#"-H "authorization: Bearer $(cat shop.key)""#;
+    let folder = ca.client("portal", "shop");
     let run = |script: &str| Command::new("sh").args(["-c", script]).current_dir(cluster.path("")).output().unwrap();
     let anonymous = run(&with_key.replace(header, ""));
     // The details are readable only if reflection describes them.
@@ -120,14 +123,16 @@ fn grpcurl_connects_as_the_manual_says() {
 #[test]
 fn node_that_missed_a_change_of_keys_checks_no_credentials() {
     let (mut cluster, ca) = secure(3);
-    let (stolen, file) = (ca.client("clerk", "desk"), cluster.path("new.key").display().to_string());
+    let stolen = ca.client("clerk", "desk");
+    let file = cluster.path("new.key").display().to_string();
     cluster.kill(1);
     cluster.json(None, &["key", "revoke", "--certificate", &stolen]);
     cluster.json(None, &["key", "create", "clerk", "new", "--file", &file]);
     [2, 3].into_iter().for_each(|node| cluster.kill(node));
     cluster.start(1);
     cluster.until_started(1);
-    let (client, anonymous) = (cluster.client_address(1), ca.anonymous());
+    let client = cluster.client_address(1);
+    let anonymous = ca.anonymous();
     let read = ["order", "get", "0191b1c2-7a00-7000-8000-000000000001", "--stale", "--server", &client, "--timeout", "3s"];
     let as_both = |cluster: &_| {
         [run_as(cluster, &stolen, &read), run_as(cluster, &anonymous, &[&read[..], &["--api-key-file", &file]].concat())]

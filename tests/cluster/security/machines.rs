@@ -78,13 +78,15 @@ impl Site {
         let mut unshare = Command::new("unshare");
         unshare.args(["--net", "--mount", "--pid", "--fork", "--mount-proc", "bash", "-c", FIRST_PROCESS]);
         let namespaces = unshare.arg(desk.path("names")).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (mut site, mut line) = (Self { namespaces, desk }, String::new());
+        let mut site = Self { namespaces, desk };
+        let mut line = String::new();
         BufReader::new(site.namespaces.stdout.take().unwrap()).read_line(&mut line).unwrap();
         (line == "ready\n").then_some(site)
     }
 
     fn run(&self, script: &str) -> Output {
-        let (mut shell, id) = (Command::new("nsenter"), self.namespaces.id());
+        let mut shell = Command::new("nsenter");
+        let id = self.namespaces.id();
         shell.args([&format!("--target={id}"), "--net", "--mount", &format!("--pid=/proc/{id}/ns/pid_for_children"), "sh"]);
         self.desk.run_in(shell, script)
     }
@@ -167,7 +169,8 @@ fn assert_limits_are_set_once(site: &Site, init: &str) {
 }
 
 fn assert_installer_is_idempotent_and_careful(site: &Site) {
-    let (one, on_one) = ("node1.example", |script: &str| site.text(&format!("ssh -t node1.example '{script}'")));
+    let one = "node1.example";
+    let on_one = |script: &str| site.text(&format!("ssh -t node1.example '{script}'"));
     let state = || on_one("cat /var/lib/pid /etc/stampede/*.key /etc/stampede/*.toml /etc/stampede/tls/*");
     let before = state();
     site.text(GENERATE);
@@ -210,13 +213,15 @@ fn assert_fourth_machine_joins(site: &Site) {
     }
     assert_eq!(site.json("member list")[3]["role"], "voter");
     assert_eq!(site.json("health --wait")["voters"], 4);
-    let (four, pid) = ("node4.example", || site.text("cat hosts/node4.example/lib/pid"));
+    let four = "node4.example";
+    let pid = || site.text("cat hosts/node4.example/lib/pid");
     let before = pid();
     site.text("stampede generate machine node4.example --dir prod");
     assert_ok(&site.install(four, four, ""));
     assert_eq!(pid(), before);
 
-    let (key, token) = (|| site.text("cat prod/certs/node4.example/tls.key"), site.json("member add")["token"].clone());
+    let key = || site.text("cat prod/certs/node4.example/tls.key");
+    let token = site.json("member add")["token"].clone();
     let before = key();
     site.text(&format!("stampede generate machine node4.example --dir prod --join {token}"));
     assert!(key() != before, "a new member needs a new key");

@@ -23,7 +23,8 @@ fn secure_node_serves_portals() {
     plaintext_gets_no_challenge_and_tls_gets_hsts(&cluster, &ca);
     assert!(cluster.log(1).contains("serials.public_url is not set"));
 
-    let (large, url) = (cluster.path("large.json"), url(&cluster, "/v1/batches"));
+    let large = cluster.path("large.json");
+    let url = url(&cluster, "/v1/batches");
     fs::write(&large, " ".repeat(5_000_000)).unwrap();
     let body = format!("@{}", large.display());
     for _ in 0..5 {
@@ -115,7 +116,8 @@ fn log_knows_each_request(cluster: &Cluster, ca: &Ca, shop: &str) {
 }
 
 fn plaintext_gets_no_challenge_and_tls_gets_hsts(cluster: &Cluster, ca: &Ca) {
-    let (url, named) = (url(cluster, "/v1/stock"), ["--http1.1", "-H", "Host: meterai.example"]);
+    let url = url(cluster, "/v1/stock");
+    let named = ["--http1.1", "-H", "Host: meterai.example"];
     let plain = head(ca, &url.replace("https:", "http:"), &named);
     assert!(plain.starts_with("http/1.1 403") && !plain.contains("www-authenticate") && !plain.contains("strict-"), "{plain}");
     let secure = head(ca, &url, &named);

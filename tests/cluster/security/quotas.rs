@@ -9,8 +9,10 @@ use crate::harness::until;
 #[test]
 fn one_batch_cannot_reserve_the_stock_and_the_refusal_names_the_limit() {
     let (mut cluster, ca) = secure(3);
-    let (shop, rival) = (bearer(&cluster, "portal", "shop"), bearer(&cluster, "portal", "rival"));
-    let (operator, clerk) = (ca.client("operator", "sre"), ca.client("clerk", "desk"));
+    let shop = bearer(&cluster, "portal", "shop");
+    let rival = bearer(&cluster, "portal", "rival");
+    let operator = ca.client("operator", "sre");
+    let clerk = ca.client("clerk", "desk");
     let set = ["portal", "quota", "set", "--portal-limit", "25.000", "--account-limit", "10,000"];
     assert_refused(&run_as(&cluster, &clerk, &set), 4, "may not call SetQuota");
     let [first, repeat] = [(); 2].map(|()| assert_ok(&run_as(&cluster, &operator, &set)));

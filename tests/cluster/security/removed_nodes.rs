@@ -29,7 +29,8 @@ fn start(cluster: &mut Cluster, ca: &Ca, node: u64, token: Option<&str>) {
 
 /// Renews a node's certificate, and returns a folder with the previous one.
 fn renew(cluster: &Cluster, ca: &Ca, node: u64) -> String {
-    let (name, copy) = (format!("n{node}"), cluster.path(&uuid::Uuid::now_v7().to_string()));
+    let name = format!("n{node}");
+    let copy = cluster.path(&uuid::Uuid::now_v7().to_string());
     fs::create_dir(&copy).unwrap();
     for file in ["ca.crt", "tls.crt", "tls.key"] {
         fs::copy(Path::new(&ca.folder(&name)).join(file), copy.join(file)).unwrap();
@@ -71,7 +72,8 @@ fn removed_nodes_certificates_are_refused_unless_a_member_uses_them() {
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
     cluster.form();
     until_keys_recorded(&cluster, 3);
-    let (earlier, current) = (renew(&cluster, &ca, 3), ca.folder("n3"));
+    let earlier = renew(&cluster, &ca, 3);
+    let current = ca.folder("n3");
     until_keys_recorded(&cluster, 4);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut open = runtime.block_on(append_as_node_2(&cluster, &current)).unwrap();

@@ -40,9 +40,12 @@ fn rest_has_the_roles_of_grpc() {
     let (cluster, ca) = secure(1);
     let url = |path: &str| format!("https://{}{path}", cluster.client_address(1));
     let refusal = |(status, problem): (u16, Value)| (status, problem["reason"].as_str().unwrap_or_default().to_owned());
-    let (shop, rival, drill) =
-        (bearer(&cluster, "portal", "shop"), bearer(&cluster, "portal", "rival"), bearer(&cluster, "drill", "weekly"));
-    let (shop, rival, bank) = (["--header", &shop], ["--header", &rival], ca.client("gateway", "bank"));
+    let shop = bearer(&cluster, "portal", "shop");
+    let rival = bearer(&cluster, "portal", "rival");
+    let drill = bearer(&cluster, "drill", "weekly");
+    let shop = ["--header", &shop];
+    let rival = ["--header", &rival];
+    let bank = ca.client("gateway", "bank");
     let order = json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 });
     let payment = json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
 
@@ -98,8 +101,10 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
         return skip("curl");
     }
     let (mut cluster, ca) = secure(1);
-    let (address, target) = (cluster.client_address(1), cluster.path("backups").display().to_string());
-    let (shop, rival) = (bearer(&cluster, "portal", "shop"), bearer(&cluster, "portal", "rival"));
+    let address = cluster.client_address(1);
+    let target = cluster.path("backups").display().to_string();
+    let shop = bearer(&cluster, "portal", "shop");
+    let rival = bearer(&cluster, "portal", "rival");
     let post = |key: &str, path: &str, body: Value| {
         curl(&ca, &format!("https://{address}/v1/{path}"), &["--header", key], Some(&body))
     };

@@ -22,7 +22,10 @@ fn methods(path: &Path) -> BTreeSet<String> {
     if path.is_dir() {
         return fs::read_dir(path).unwrap().flat_map(|entry| methods(&entry.unwrap().path())).collect();
     }
-    let (text, mut package, mut service, mut found) = (fs::read_to_string(path).unwrap(), "", "", BTreeSet::new());
+    let text = fs::read_to_string(path).unwrap();
+    let mut package = "";
+    let mut service = "";
+    let mut found = BTreeSet::new();
     for line in text.lines() {
         match line.trim().split([' ', ';', '(']).collect::<Vec<_>>()[..] {
             ["package", name, ..] => package = name,
@@ -47,14 +50,17 @@ fn table_lists_every_method_and_no_other() {
 
 #[test]
 fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
-    let ((cluster, ca), mut methods, manual) = (secure(1), all_methods(), repository_file("docs/operate/security.md"));
+    let (cluster, ca) = secure(1);
+    let mut methods = all_methods();
+    let manual = repository_file("docs/operate/security.md");
     assert!(methods.remove("/stampede.v1.StampService/CheckStamp"), "it needs no role: see `rest.rs`");
     let before = super::settled_index(&cluster);
     let of = |packages: &[&str]| {
         methods.iter().map(String::as_str).filter(|path| packages.iter().any(|it| path.starts_with(it))).collect()
     };
-    let (client, admin, peer): (Vec<_>, Vec<_>, Vec<_>) =
-        (of(&["/stampede.v1."]), of(&["/stampede.admin.", "/stampede.drill."]), of(&["/stampede.raft."]));
+    let client: Vec<_> = of(&["/stampede.v1."]);
+    let admin: Vec<_> = of(&["/stampede.admin.", "/stampede.drill."]);
+    let peer: Vec<_> = of(&["/stampede.raft."]);
     assert_eq!(client.len() + admin.len() + peer.len(), methods.len());
     let ports = [(cluster.client_address(1), client), (cluster.admin_address(1), admin)];
     let codes_in = |drill, folder: &str, address: &str, paths: &[&str]| -> Vec<_> {
@@ -191,7 +197,9 @@ fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
 
     let stamp = format!("stamp apply --account shop.ani --sha256 {}", "ab".repeat(32));
     let stamped = std::thread::scope(|scope| {
-        let (run_at, shop, stamp) = (&run_at, &shop, &stamp);
+        let run_at = &run_at;
+        let shop = &shop;
+        let stamp = &stamp;
         [1, 2, 3].map(|node| scope.spawn(move || assert_ok(&run_at(node, shop, stamp)))).map(|call| call.join().unwrap())
     });
     assert!(stamped.iter().all(|it| it["order_id"] == orders[0] && it["code"] == stamped[0]["code"]), "{stamped:?}");

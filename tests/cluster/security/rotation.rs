@@ -26,7 +26,9 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
     let first = expiry(&cluster);
     ca.cert(&["create-node", "renewed", "--valid-for", "2years"]);
     let read = |folder: &str, name| fs::read_to_string(Path::new(folder).join(name)).unwrap();
-    let (own, renewed, other_ca) = (ca.folder("localhost"), ca.folder("renewed"), Ca::new(cluster.path("other"), "other"));
+    let own = ca.folder("localhost");
+    let renewed = ca.folder("renewed");
+    let other_ca = Ca::new(cluster.path("other"), "other");
     for (name, text, cause) in [
         ("tls.crt", read(&renewed, "tls.crt"), "tls.key is not the key of tls.crt"),
         ("tls.crt", read(&own, "tls.crt")[..300].to_owned(), "tls.crt is incomplete"),
@@ -61,7 +63,8 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
 fn removed_ca_ends_its_open_streams() {
     let (cluster, old) = secure(1);
     let new = Ca::new(cluster.path("new"), "test");
-    let (node, admin) = (new.node("localhost"), new.client("admin", "ops"));
+    let node = new.node("localhost");
+    let admin = new.client("admin", "ops");
     let both = [&old, &new].map(|ca| fs::read_to_string(ca.folder("ca.crt")).unwrap()).concat();
     fs::write(old.folder("admin-ops/ca.crt"), both).unwrap();
     let stream = cluster.spawn_command(&["events"]);
@@ -75,7 +78,8 @@ fn removed_ca_ends_its_open_streams() {
 #[test]
 fn running_cluster_moves_to_tls_node_by_node() {
     let (mut cluster, _ca) = configured(3);
-    let (tls, admin) = (std::mem::take(&mut cluster.settings), cluster.tls_dir.take());
+    let tls = std::mem::take(&mut cluster.settings);
+    let admin = cluster.tls_dir.take();
     start(&mut cluster);
     for mode in ["accept", "prefer", "require"] {
         cluster.settings = [&tls[..], &[format!("security.tls={mode}")]].concat();
@@ -117,12 +121,13 @@ fn certificates_of_another_ca_work_however_they_were_saved() {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         (params, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P384_SHA384).unwrap())
     };
-    let ((root, root_key), (middle, middle_key)) = (authority("root"), authority("intermediate"));
+    let (root, root_key) = authority("root");
+    let (middle, middle_key) = authority("intermediate");
     let root = CertifiedIssuer::self_signed(root, root_key).unwrap();
     let middle = CertifiedIssuer::signed_by(middle, middle_key, &root).unwrap();
     let issue = |path: &str, save: fn(String) -> String| {
-        let (mut params, key) =
-            (CertificateParams::new(["127.0.0.1".to_owned()]).unwrap(), KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap());
+        let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
         params.subject_alt_names.push(SanType::URI(format!("spiffe://stamps.example/{path}").try_into().unwrap()));
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let chain = format!("Bag Attributes\n{}{}", params.signed_by(&key, &middle).unwrap().pem(), middle.pem());

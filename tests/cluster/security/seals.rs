@@ -19,7 +19,8 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     cluster.form();
     let [shop, rival, clerk, auditor] = [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
         .map(|(role, name)| bearer(&cluster, role, name));
-    let (address, certificate) = (cluster.client_address(1), ca.client("sealer", "pem"));
+    let address = cluster.client_address(1);
+    let certificate = ca.client("sealer", "pem");
     let call = |options: &[&str], path: &str, body: Option<&Value>| {
         let (status, json) = curl(&ca, &format!("https://{address}/v1/{path}"), options, body);
         if status == 200 { json } else { json["reason"].clone() }
@@ -28,9 +29,12 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     let post = |key: &str, path: &str, body: &Value| call(&["--header", key], path, Some(body));
     cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", ORDER, "--account", "shop.ani"]);
     cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"]);
-    let (stamps, document, file) = ("accounts/shop.ani/stamps", "ab".repeat(32), "cd".repeat(32));
+    let stamps = "accounts/shop.ani/stamps";
+    let document = "ab".repeat(32);
+    let file = "cd".repeat(32);
     let code = post(&shop, stamps, &json!({ "document_sha256": document }))["code"].as_str().unwrap().to_owned();
-    let (seals, seal) = (format!("stamps/{code}/seals"), json!({ "document_sha256": document, "sealed_sha256": file }));
+    let seals = format!("stamps/{code}/seals");
+    let seal = json!({ "document_sha256": document, "sealed_sha256": file });
     let named = json!({ "document_sha256": document, "document_ref": "INV/17" });
     let as_pem = ["--cert", &format!("{certificate}/tls.crt"), "--key", &format!("{certificate}/tls.key")];
 

@@ -54,7 +54,8 @@ fn keys_of_one_name_have_one_share_and_one_label() {
         let connector = Connector::Tcp(HttpConnector::new(), dialer(&ca.anonymous()));
         runtime.block_on(endpoint.connect_with_connector(connector)).unwrap()
     };
-    let (flooded, mut client) = (connect(), IssuanceServiceClient::new(connect()));
+    let flooded = connect();
+    let mut client = IssuanceServiceClient::new(connect());
     for _ in 0..limits::NEW_ORDER_CALLS_MAX {
         runtime.spawn(withhold_order(flooded.clone(), noisy.clone()));
     }

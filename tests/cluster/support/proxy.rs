@@ -23,7 +23,8 @@ impl Proxy {
     pub(crate) fn start(target: String, round_trip: Duration) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
-        let (address, target) = (listener.local_addr().unwrap().to_string(), Arc::new(Mutex::new(target)));
+        let address = listener.local_addr().unwrap().to_string();
+        let target = Arc::new(Mutex::new(target));
         let current = target.clone();
         runtime.spawn(async move {
             while let Ok((caller, _)) = listener.accept().await {

@@ -67,7 +67,8 @@ impl Receiver {
         let of_threads = shared.clone();
         thread::spawn(move || {
             for stream in listener.incoming().flatten().take_while(|_| !of_threads.0.lock().is_closed) {
-                let (shared, tls) = (of_threads.clone(), tls.clone());
+                let shared = of_threads.clone();
+                let tls = tls.clone();
                 // An error means that the node has closed the connection.
                 thread::spawn(move || match tls {
                     Some(tls) => serve(StreamOwned::new(ServerConnection::new(tls).unwrap(), stream), &shared),
@@ -115,7 +116,8 @@ fn serve(stream: impl Read + Write, (state, changed): &(Mutex<State>, Condvar)) 
         let mut body = vec![0; headers["content-length"].parse().unwrap()];
         stream.read_exact(&mut body)?;
         let delivery = Delivery { path: path.to_owned(), headers, body: String::from_utf8(body).unwrap(), status: None };
-        let (json, mut state) = (delivery.json(), state.lock());
+        let json = delivery.json();
+        let mut state = state.lock();
         let nth = state.deliveries.len();
         state.deliveries.push(delivery);
         changed.wait_while(&mut state, |state| (state.answer)(&json).is_none());

@@ -51,7 +51,8 @@ fn released_routes_answer_as_before() {
     ] {
         let path = format!("/v1/webhooks/{gateway}");
         let response = request(&cluster.webhook_address(1), "POST", &path, &format!("X-Callback-Token: {token}"), body);
-        let (code, answer) = (response.status, response.json);
+        let code = response.status;
+        let answer = response.json;
         routes.insert(format!("POST {path} ({case}): {code} {}", answer["outcome"]));
         answer_keys.extend(json::keys(&format!("POST {path}"), &answer));
     }

@@ -43,7 +43,8 @@ impl Document {
         match value {
             Value::Object(members) if !members.is_empty() => {
                 // Only requests refuse unknown fields. The members of `properties` are field names.
-                let (is_request, are_fields) = (value["additionalProperties"] == false, path.ends_with(" properties"));
+                let is_request = value["additionalProperties"] == false;
+                let are_fields = path.ends_with(" properties");
                 for (key, member) in members.iter().filter(|(key, _)| are_fields || !IGNORED.contains(&key.as_str())) {
                     match member {
                         Value::Array(fields) if key == "required" && is_request => {
@@ -101,7 +102,8 @@ fn only_a_lost_field_or_a_new_requirement_is_a_break() {
     let schema = |required: &[&str], properties: Value| {
         Document::of(&json!({"Order": {"additionalProperties": false, "required": required, "properties": properties}}))
     };
-    let (text, number) = (json!({"type": "string", "description": "Old."}), json!({"type": "integer"}));
+    let text = json!({"type": "string", "description": "Old."});
+    let number = json!({"type": "integer"});
     let released = schema(&["id"], json!({"id": text, "title": text}));
     for (today, is_compatible) in [
         (schema(&[], json!({"id": {"type": "string", "description": "New."}, "title": text, "new": number})), true),

@@ -10,7 +10,8 @@ fn a_released_export_verifies_with_the_same_totals() {
     // Verification reads only the file, so no node is started.
     let mut client = Client::new(Cluster::new(1));
     for fixture in fixture::all() {
-        let (export, released) = (fixture.folder.path().join("audit.jsonl"), &fixture.answers.audit);
+        let export = fixture.folder.path().join("audit.jsonl");
+        let released = &fixture.answers.audit;
         let line = format!("audit verify {} --known-head {}", export.display(), released["audit_head"].as_str().unwrap());
         assert_same_values(&line, released, &client.run(&line));
     }

@@ -24,7 +24,8 @@ pub(super) fn kept_by_restore(answer: &Value) -> Value {
 #[test]
 fn released_backups_are_listed_and_verify_with_the_same_totals() {
     for fixture in with_backups() {
-        let (mut client, target) = (fixture.configure(1), fixture.folder.path().join(BACKUPS));
+        let mut client = fixture.configure(1);
+        let target = fixture.folder.path().join(BACKUPS);
         let line = format!("backup list {}", target.display());
         assert_same_values(&line, &json!(fixture.answers.backups), &client.run(&line));
         for (id, released) in &fixture.answers.verified_backups {
@@ -37,7 +38,8 @@ fn released_backups_are_listed_and_verify_with_the_same_totals() {
 #[test]
 fn each_released_backup_and_its_archive_restore_every_record() {
     for fixture in with_backups() {
-        let (answers, target) = (&fixture.answers, fixture.folder.path().join(BACKUPS));
+        let answers = &fixture.answers;
+        let target = fixture.folder.path().join(BACKUPS);
         for id in answers.verified_backups.keys() {
             let mut client = fixture.configure(1);
             let restored = client.run(&format!("backup restore {} {id} {}", target.display(), client.node_arguments(1)));

@@ -21,14 +21,16 @@ fn a_released_cluster_starts_whole_and_carries_on() {
 
         // One node alone has no leader, so it cannot expire the unpaid order, however old that is by now.
         // Nor can it check credentials.
-        let (settings, admin) = (client.cluster.settings.clone(), client.cluster.tls_dir.take());
+        let settings = client.cluster.settings.clone();
+        let admin = client.cluster.tls_dir.take();
         client.cluster.settings.retain(|setting| !setting.starts_with("security."));
         start(&mut client.cluster, 1, &members);
         let line = format!("order get {} --stale", answers.unpaid_order["order_id"].as_str().unwrap());
         assert_same_values(&line, &answers.unpaid_order, &client.run(&line));
         client.cluster.kill(1);
 
-        (client.cluster.settings, client.cluster.tls_dir) = (settings, admin);
+        client.cluster.settings = settings;
+        client.cluster.tls_dir = admin;
         client.cluster.nodes().into_iter().for_each(|node| start(&mut client.cluster, node, &members));
         client.run("health --wait");
         check_records(&mut client, answers);
@@ -54,7 +56,9 @@ fn restore(fixture: &Fixture) -> Client {
 /// The stored membership names fixed ports, which others may hold. `dial` sends each call to the node's free port instead.
 fn member_list(cluster: &Cluster, answers: &Answers) -> String {
     let entry = |member: &Value| {
-        let (id, client, peer) = (member["node"].as_u64().unwrap(), &member["client"], &member["peer"]);
+        let id = member["node"].as_u64().unwrap();
+        let client = &member["client"];
+        let peer = &member["peer"];
         format!("{{ id = {id}, client = {client}, peer = {peer}, dial = \"{}\" }}", cluster.peer_address(id))
     };
     format!("[{}]", answers.members.iter().map(entry).collect::<Vec<_>>().join(", "))
@@ -99,7 +103,8 @@ fn check_new_node_catches_up(client: &mut Client, members: &str) {
     // A joining node calls the addresses in its token without regard to `dial`.
     let mut token = token::parse(&client.cluster.token()).unwrap();
     token.peer_addresses = client.cluster.nodes().into_iter().map(|node| client.cluster.peer_address(node)).collect();
-    let (token, node) = (token::encode(&token), client.cluster.add());
+    let token = token::encode(&token);
+    let node = client.cluster.add();
     let environment = [("STAMPEDE_JOIN", OsStr::new(&token)), ("STAMPEDE_CLUSTER__MEMBERS", OsStr::new(members))];
     client.cluster.start_in(node, &environment);
     until("the new node has the same digest as the others", || client.cluster.same_digest());
@@ -107,7 +112,8 @@ fn check_new_node_catches_up(client: &mut Client, members: &str) {
 
 /// Today's indexes cover the released records, also on the node that got them in a snapshot.
 fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
-    let (oldest, orders) = (order_id(1, 1), client.run("order list --account buyer --state issued"));
+    let oldest = order_id(1, 1);
+    let orders = client.run("order list --account buyer --state issued");
     let ids = orders.as_array().unwrap().iter().map(|order| order["order_id"].as_str().unwrap());
     let orders: Vec<_> = ids.map(|id| client.run(&format!("order get {id}"))).collect();
     let unused: u64 = orders.iter().map(|order| order["quantity"].as_u64().unwrap() - order["stamped"].as_u64().unwrap()).sum();

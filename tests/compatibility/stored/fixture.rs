@@ -110,7 +110,8 @@ fn write(folder: &Path) {
     let member = |id| format!("{{id={id},client='{STORED_HOST}:2770{id}',peer='{STORED_HOST}:2771{id}'}}");
     let members = format!("cluster.members=[{}]", [1, 2, 3].map(member).join(","));
     let mut start = |client: &mut Client, node| {
-        let (peer, target) = (format!("listen.peer={STORED_HOST}:2771{node}"), format!("backup.target={target}"));
+        let peer = format!("listen.peer={STORED_HOST}:2771{node}");
+        let target = format!("backup.target={target}");
         let settings = [&members, &peer, &target, "backup.archive_interval=1s", "raft.entries_kept_after_snapshot=0"];
         client.cluster.start_with(node, &settings);
     };
@@ -178,7 +179,8 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     let members =
         members.iter().map(|row| json!({"node": row["node"], "peer": row["peer"], "client": row["client"]})).collect();
 
-    let (export, target) = (folder.join("audit.jsonl"), folder.join(BACKUPS).display().to_string());
+    let export = folder.join("audit.jsonl");
+    let target = folder.join(BACKUPS).display().to_string();
     client.run(&format!("audit export {}", export.display()));
     let audit = lasting(client.run(&format!("audit verify {}", export.display())));
 

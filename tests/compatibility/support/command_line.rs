@@ -23,7 +23,9 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
     let released = contract::released(ACCEPTED);
     let released_commands: Facts = released.iter().map(|fact| split(fact).0.to_owned()).collect();
 
-    let (mut accepted, mut required, mut visited) = (Facts::new(), Facts::new(), Facts::new());
+    let mut accepted = Facts::new();
+    let mut required = Facts::new();
+    let mut visited = Facts::new();
     let mut pending: Vec<String> = released_commands.iter().cloned().collect();
     pending.extend(hidden.iter().chain(&[""]).map(|&command| command.to_owned()));
     let globals = arguments(&String::from_utf8_lossy(&ask_for_help(program, "", &[]).stdout));
@@ -70,7 +72,8 @@ fn split(fact: &str) -> (&str, &str) {
 
 /// Whether a caller who met the `old` requirement meets the `new` one. Each lists alternatives: `--file|--sha256`.
 fn implies(old: &str, new: &str) -> bool {
-    let ((old_command, old), (new_command, new)) = (split(old), split(new));
+    let (old_command, old) = split(old);
+    let (new_command, new) = split(new);
     old_command == new_command && old.split('|').all(|given| new.split('|').any(|allowed| allowed == given))
 }
 
@@ -163,7 +166,8 @@ fn required_arguments(help: &str) -> Vec<String> {
     let usage = usage.replace("\n         ", " ");
     let usage = usage.lines().next().unwrap();
     let mut required: Vec<String> = Vec::new();
-    let (mut positionals, mut follows_flag) = (0, false);
+    let mut positionals = 0;
+    let mut follows_flag = false;
     for word in usage_words(usage) {
         if word.starts_with('-') {
             required.push(word.to_owned());

@@ -13,7 +13,8 @@ pub(crate) fn facts(page: &str, open_labels: &[&str]) -> Facts {
         // Split at the quotes, `a="x",b="y"} 1` alternates between a label and its value.
         let parts: Vec<&str> = rest.split('"').collect();
         for pair in parts.chunks_exact(2) {
-            let (label, value) = (pair[0].trim_matches([',', '=']), pair[1]);
+            let label = pair[0].trim_matches([',', '=']);
+            let value = pair[1];
             facts.insert(format!("{name}{{{label}}}"));
             if !open_labels.contains(&label) {
                 facts.insert(format!("{name}{{{label}={value}}}"));

@@ -30,8 +30,11 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     let correct =
         |key| format!("payment correct bank/mistyped-{round} --reason typo --entry {} --yes", wrong[key].as_str().unwrap());
 
-    let (gateway, payment_id, order_id) = ("bank".to_owned(), format!("aliased-{round}"), aliased);
-    let (other_ids, exclusive_id) = (vec![format!("alias-{round}")], format!("exclusive-{round}"));
+    let gateway = "bank".to_owned();
+    let payment_id = format!("aliased-{round}");
+    let order_id = aliased;
+    let other_ids = vec![format!("alias-{round}")];
+    let exclusive_id = format!("exclusive-{round}");
     let payment = RecordPaymentRequest {
         gateway,
         payment_id,
@@ -90,7 +93,9 @@ fn trade_in_drill(cluster: &Cluster, round: u8) {
             let order = PlaceOrderRequest { order_id, account_id: "tester".into(), series_code: "AAA".into(), quantity: 1 };
             client.place_order(request(Some(round), order)).await?;
         }
-        let (gateway, payment_id, order_id) = ("bank".into(), "paid".into(), order_id(round, 1));
+        let gateway = "bank".into();
+        let payment_id = "paid".into();
+        let order_id = order_id(round, 1);
         let payment = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr: 10_000, ..Default::default() };
         client.record_payment(request(Some(round), payment)).await
     });

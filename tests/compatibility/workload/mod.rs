@@ -100,7 +100,8 @@ pub(crate) fn order_id(round: u8, number: u8) -> String {
 pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     let [stamped, cancelled, voided, expired, last_in_stock, unknown] =
         [1, 2, 3, 4, 5, 6].map(|number| order_id(round, number));
-    let (series, scarce) = (format!("AA{round}"), format!("BB{round}"));
+    let series = format!("AA{round}");
+    let scarce = format!("BB{round}");
     let place = |order: &str, series: &str, quantity: u8| {
         format!("order place --order-id {order} --series {series} --quantity {quantity} --account buyer")
     };
@@ -166,7 +167,8 @@ fn join(client: &mut Client) {
 
 /// Commands that together read back every order, payment, refund, stamp and policy of an account.
 pub(crate) fn reads(client: &mut Client, account: &str) -> Vec<String> {
-    let (orders, balance) = (format!("order list --account {account}"), format!("stamp balance {account}"));
+    let orders = format!("order list --account {account}");
+    let balance = format!("stamp balance {account}");
     let mut lines = [&orders, &balance, "payment list", "refund list", "report", "settings get"].map(str::to_owned).to_vec();
     for order in client.run(&orders).as_array().unwrap() {
         let line = format!("order get {}", order["order_id"].as_str().unwrap());

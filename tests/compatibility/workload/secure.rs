@@ -98,7 +98,8 @@ pub(crate) fn manage_access(client: &mut Client, round: u8) {
 
 /// Checks that the credentials of [`manage_access`] have their rights, and the revoked ones none.
 pub(crate) fn check_access(client: &mut Client, rounds: &[u8]) {
-    let (certs, read) = (client.file("certs"), "stamp balance buyer");
+    let certs = client.file("certs");
+    let read = "stamp balance buyer";
     for round in rounds {
         for (name, exit_code) in [("valid", 0), ("revoked", 4)] {
             let key = client.file(&format!("keys/{name}-{round}.key"));
@@ -122,7 +123,8 @@ pub(crate) fn check_access(client: &mut Client, rounds: &[u8]) {
 /// Makes one gRPC call as the admin, which must succeed.
 pub(crate) fn call<T>(cluster: &Cluster, address: &str, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> T {
     let folder = cluster.tls_dir.as_ref().unwrap();
-    let (trusted, pair) = (tls_dir::certificates(&folder.join("ca.crt")).unwrap(), tls_dir::key_pair(folder).unwrap());
+    let trusted = tls_dir::certificates(&folder.join("ca.crt")).unwrap();
+    let pair = tls_dir::key_pair(folder).unwrap();
     let connector = Connector::Tcp(HttpConnector::new(), Dialer::of_client(&trusted, Some(&pair)).unwrap());
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();

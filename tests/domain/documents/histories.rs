@@ -22,8 +22,11 @@ const REFERENCES: [&str; 8] = ["a", "a/", "a/b", "b", "c", "d", "e", "f"];
 const COMMANDS: u64 = 160;
 
 fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
-    let (order, on) = (rng.random_range(0..5_u8), rng.random_range(0..3));
-    let (account, reference, id) = (ACCOUNTS.choose(rng).unwrap(), REFERENCES.choose(rng).unwrap(), format!("p{order}"));
+    let order = rng.random_range(0..5_u8);
+    let on = rng.random_range(0..3);
+    let account = ACCOUNTS.choose(rng).unwrap();
+    let reference = REFERENCES.choose(rng).unwrap();
+    let id = format!("p{order}");
     // Most seals are of the oldest stamping, so that its list fills up.
     let stampings = || ledger.all_stampings();
     let stamping = if rng.random_ratio(1, 4) { stampings().choose(rng) } else { stampings().min_by_key(|it| it.place) };
@@ -109,10 +112,14 @@ fn kind_of(command: &Command, reply: &Reply) -> String {
 }
 
 fn checked_history(seed: u64, seen: &mut BTreeMap<String, u32>) -> Vec<(u64, Command)> {
-    let (mut rng, mut entries) = (ChaCha8Rng::seed_from_u64(seed), vec![(1, open("A24", 0, 99))]);
-    let (mut ledger, mut seals, mut answered) = (play_one_by_one(&entries).0, SealModel::new(), Vec::new());
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut entries = vec![(1, open("A24", 0, 99))];
+    let mut ledger = play_one_by_one(&entries).0;
+    let mut seals = SealModel::new();
+    let mut answered = Vec::new();
     for log_index in 2..=COMMANDS {
-        let (command, before) = (any_command(&mut rng, &ledger), ledger.clone());
+        let command = any_command(&mut rng, &ledger);
+        let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
         if let Some(expected) = expected(&before, Place { log_index, offset: 0 }, &command, &mut seals) {
             assert_eq!(reply, expected, "seed {seed}: {command:?}");

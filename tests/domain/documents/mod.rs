@@ -119,7 +119,8 @@ fn order_and_account_repeat_each_others_stamp() {
     let sales = after_three_sales([]).into_iter().map(|(_, command, _)| command);
     let (_, replies) = play_one_by_one(&sales.chain(requests).map(|command| (1, command)).collect::<Vec<_>>());
     let replay = |log_index, outcome| Reply { place: Place { log_index, offset: 0 }, replayed: true, outcome };
-    let (series, order) = (series_code("A24"), order_id(2));
+    let series = series_code("A24");
+    let order = order_id(2);
     assert_eq!(replies[8..10], vec![replay(8, Outcome::StampedFromAccount { order, series, number: stamp(102) }); 2]);
     assert_eq!(replies[11], replay(11, Outcome::DocumentStamped { series, number: stamp(100) }));
 }
@@ -212,7 +213,8 @@ fn only_its_portal_stamps_and_only_a_sealer_seals() {
 
 #[test]
 fn references_seals_and_the_role_need_level_two() {
-    let (ledger, place) = (play(after_three_sales([(stamp_document(1, 7), stamped(100))])), Place { log_index: 9, offset: 0 });
+    let ledger = play(after_three_sales([(stamp_document(1, 7), stamped(100))]));
+    let place = Place { log_index: 9, offset: 0 };
     for command in [
         of_order(1, 7, "a"),
         by(Role::Portal, "shop", of_account("shop.ani", 7, "a")),

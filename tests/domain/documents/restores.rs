@@ -12,7 +12,10 @@ use crate::recovery::{Story, restored, stamped};
 use crate::support::*;
 
 fn stamping(order: u8, number: u64, on: u8, reference: &str) -> Command {
-    let (order, document, series, number) = (order_id(order), document(on), series_code("A24"), stamp(number));
+    let order = order_id(order);
+    let document = document(on);
+    let series = series_code("A24");
+    let number = stamp(number);
     let reference = Some(DocumentRef::new(reference).unwrap());
     RecoveryCommand::RestoreStamping(LostStamping { order, document, series, number, at: LedgerTime(0), reference }).into()
 }
@@ -114,7 +117,9 @@ fn hold_admits_only_receipts_and_a_rehearsal_nothing() {
 #[test]
 fn discarded_stamping_with_a_reference_raises_the_lowest_floor() {
     for command in [of_order(1, 7, "a"), of_account("ani", 7, "a")] {
-        let (mut story, mut discarded, series) = (restored(), Discarded::default(), series_code("A24"));
+        let mut story = restored();
+        let mut discarded = Discarded::default();
+        let series = series_code("A24");
         let kept: Vec<_> = story.ledger.all_series().cloned().collect();
         discarded.note(&command, &story.run(command.clone()));
         let found = gaps(&kept, &discarded, &BTreeMap::from([(series, 50)]));

@@ -77,7 +77,8 @@ fn number_of_a_failed_attempt_is_not_used_again() {
 #[test]
 fn payout_and_its_notification_count_once_in_either_order() {
     let total = ReversedAmount::Total(idr(15_000));
-    let (payout, notification) = (paid_out(1, PaidOut::Refund(total), "key"), reverse("p", "refund-15000", total));
+    let payout = paid_out(1, PaidOut::Refund(total), "key");
+    let notification = reverse("p", "refund-15000", total);
     for [first, second] in [[&payout, &notification], [&notification, &payout]] {
         let mut books = Books::automatic();
         books.does([start(1), first.clone()]);

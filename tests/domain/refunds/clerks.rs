@@ -58,7 +58,8 @@ fn one_clerk_cannot_record_and_refund_a_large_sum_alone() {
             *wrong = books.ledger.peek_refund(&payment_name("p")).unwrap().settled.as_ref().unwrap().place;
             *entry = *wrong;
         }
-        let (approve, command) = (of_p(RefundStep::Approve(entry)), by(Role::Clerk, "sari", command));
+        let approve = of_p(RefundStep::Approve(entry));
+        let command = by(Role::Clerk, "sari", command);
         books.refuses(&command, Refusal::ApprovalRequired);
         books.does([by(Role::Clerk, "sari", approve.clone())]);
         books.refuses(&command, Refusal::ApprovalRequired);

@@ -4,8 +4,10 @@ use super::*;
 
 #[test]
 fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
-    let (paid, with_fee) = (pay("p", 1, 20_000), with_details(pay("p", 1, 22_500), 2_500, &[]));
-    let (chargeback, used) = (reverse("p", "c", Whole), stamp_document(1, 1));
+    let paid = pay("p", 1, 20_000);
+    let with_fee = with_details(pay("p", 1, 22_500), 2_500, &[]);
+    let chargeback = reverse("p", "c", Whole);
+    let used = stamp_document(1, 1);
     // The sums are issued value, fees, held, due, refunded, reversed and lost.
     let table = [
         ("a won dispute", vec![paid.clone(), chargeback.clone(), fail("c")], [0, 0, 0, 20_000, 0, 0, 0]),

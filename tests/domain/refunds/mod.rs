@@ -74,7 +74,8 @@ impl Books {
     }
 
     fn status(&self, id: &str) -> (RefundState, Payer, Option<Obstacle>) {
-        let (Ok(totals), name) = (self.ledger.totals(), payment_name(id));
+        let Ok(totals) = self.ledger.totals();
+        let name = payment_name(id);
         let context = RefundContext {
             payouts: totals.payouts,
             is_recovery_open: totals.recovery.open.is_some(),

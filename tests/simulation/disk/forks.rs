@@ -61,7 +61,8 @@ async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
     for is_restarted in [false, true] {
         sleep(3 * A_WHILE).await;
         for (node_id, node, _) in cluster.running() {
-            let (report, status) = (report(cluster, node_id), node.status());
+            let report = report(cluster, node_id);
+            let status = node.status();
             assert!(report.fork.is_some() && report.history.is_empty(), "node {node_id}: {report:?}");
             assert!(!status.hears_leader && status.members.iter().all(|member| member.ledger_differs.is_none()), "{status:?}");
             assert!(!write(cluster, node_id, 1).await && node.read(Consistency::Linearizable, A_WHILE).await.is_err());
@@ -120,7 +121,8 @@ fn fork_within_one_term_is_found() {
 fn snapshot_of_another_history_is_not_installed() {
     let purges = |swarm: &mut Swarm| {
         with_voters(3)(swarm);
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+        swarm.snapshot_after_entries = 4;
+        swarm.entries_kept_after_snapshot = 1;
     };
     run_scenario(0, purges, |cluster, _workload| async move {
         let holder = fork(&cluster, 30, false).await;

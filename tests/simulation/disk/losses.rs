@@ -145,7 +145,8 @@ impl Cluster {
 
     /// Empties the stores of a starting node once the leader permits it, unless it crashes first.
     pub async fn set_aside(&self, node_id: u64) -> bool {
-        let (life, peers) = (self.network.life(node_id), SimPeers::new(self.network.clone(), node_id));
+        let life = self.network.life(node_id);
+        let peers = SimPeers::new(self.network.clone(), node_id);
         let committed = self.log(node_id).lock().stored.durable.committed;
         loop {
             let others = self.members().into_iter().filter(|other| *other != node_id);
@@ -163,8 +164,11 @@ impl Cluster {
         self.world.count("stores discarded");
         let log = self.log(node_id);
         let stored = &mut log.lock().stored;
-        let (durable, repair) = (std::mem::take(&mut stored.durable), stored.integrity.repairs.last_mut().unwrap());
-        (repair.term, repair.synced, repair.must_set_aside) = (durable.term(), durable.last(), false);
+        let durable = std::mem::take(&mut stored.durable);
+        let repair = stored.integrity.repairs.last_mut().unwrap();
+        repair.term = durable.term();
+        repair.synced = durable.last();
+        repair.must_set_aside = false;
         stored.journal.clear();
         self.ledger(node_id).revert(LedgerCopy::default());
         self.checks.forget(node_id);

@@ -337,7 +337,8 @@ mod tests {
     #[test]
     fn crash_loses_unsynced_writes_and_their_callbacks() {
         SimRuntime::with_seed(0).block_on(async {
-            let (log, synced) = (log(&World::new(1, false), 0), Arc::default());
+            let log = log(&World::new(1, false), 0);
+            let synced = Arc::default();
             append(&log, 1, &synced);
             sleep(SYNC * 2).await;
             append(&log, 2, &synced);
@@ -356,7 +357,8 @@ mod tests {
             let world = World::new(1, false);
             let mut kept = std::collections::BTreeSet::new();
             for _ in 0..100 {
-                let (log, synced) = (log(&world, 1_000_000), Arc::default());
+                let log = log(&world, 1_000_000);
+                let synced = Arc::default();
                 (1..=3).for_each(|index| append(&log, index, &synced));
                 let survivors = indexes(&log.crash(false)).await;
                 assert!([1, 2, 3].starts_with(&survivors), "{survivors:?}");

@@ -132,7 +132,8 @@ fn node_that_lost_its_vote_does_not_follow_the_deposed_leader() {
         run_scenario(seed, with_voters(3), |cluster, workload| async move {
             let nodes = settled(&cluster).await;
             let before = nodes.iter().map(|node_id| (cluster.log(*node_id).writes(), cluster.copy_disk(*node_id)));
-            let (before, deposed): (Vec<_>, _) = (before.collect(), nodes[0]);
+            let before: Vec<_> = before.collect();
+            let deposed = nodes[0];
             isolate(&cluster, deposed);
             sleep(A_WHILE).await;
             let (leader, _) = leader_and_term(&cluster);
@@ -336,7 +337,8 @@ fn corrupt_node_keeps_its_stores_until_a_majority_has_its_entries() {
 fn diverged_nodes_are_rebuilt_one_at_a_time() {
     let purges = |swarm: &mut Swarm| {
         with_voters(5)(swarm);
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+        swarm.snapshot_after_entries = 4;
+        swarm.entries_kept_after_snapshot = 1;
     };
     run_scenario(0, purges, |cluster, workload| async move {
         let nodes = settled(&cluster).await;

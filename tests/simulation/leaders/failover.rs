@@ -28,7 +28,8 @@ fn dead_leader_is_replaced_in_one_election_before_its_lease_ends() {
             |_| (),
             |cluster, workload| async move {
                 sleep(A_WHILE).await;
-                let ((leader, term), begun) = (leader_and_term(&cluster), elapsed());
+                let (leader, term) = leader_and_term(&cluster);
+                let begun = elapsed();
                 cluster.kill(leader);
                 while cluster.leader().is_none() {
                     sleep(MOMENT).await;
@@ -109,7 +110,8 @@ fn late_response_does_not_confirm_a_deposed_leader() {
                     sleep(MOMENT).await;
                 }
                 let (new, _) = leader_and_term(&cluster);
-                let (node, acknowledged) = (cluster.node(old).unwrap().0, applied(&cluster, new));
+                let node = cluster.node(old).unwrap().0;
+                let acknowledged = applied(&cluster, new);
                 let read =
                     SimRuntime::spawn(
                         async move { node.read(Consistency::Linearizable, A_WHILE).await.map(|read| read.index) },

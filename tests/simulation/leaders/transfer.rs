@@ -21,7 +21,8 @@ fn when_idle<F: Future<Output = ()> + Send>(script: impl Fn(Cluster, [u64; 3]) -
             |cluster, _workload| async move {
                 sleep(A_WHILE).await;
                 let (leader, _) = leader_and_term(&cluster);
-                let (followers, first) = (others(leader), seed as usize % 2);
+                let followers = others(leader);
+                let first = seed as usize % 2;
                 script(cluster, [leader, followers[first], followers[1 - first]]).await;
             },
         );

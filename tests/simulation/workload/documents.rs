@@ -18,7 +18,8 @@ impl Workload {
             let reference = DocumentRef::new(&format!("{order}/{party}")).expect("plain");
             let request = |document| Command::from(DocumentCommand::Stamp { source: source.clone(), document, reference });
             if self.one_in(3) {
-                let (workload, other) = (self.clone(), request(copy));
+                let workload = self.clone();
+                let other = request(copy);
                 SimRuntime::spawn(async move { workload.call_with_retries(other).await });
             }
             let Some(Reply {
@@ -30,7 +31,8 @@ impl Workload {
             };
             // Two sealers race, sometimes with the same file.
             for byte in [1, 1 + u8::from(self.one_in(2))] {
-                let (workload, file) = (self.clone(), DocumentDigest::from_bytes([byte; 32]));
+                let workload = self.clone();
+                let file = DocumentDigest::from_bytes([byte; 32]);
                 let seal = DocumentCommand::RecordSeal(SealedFile { series, number, document, file });
                 SimRuntime::spawn(async move { workload.call_with_retries(seal.into()).await });
             }

@@ -214,7 +214,8 @@ impl Workload {
         }
         let repeats = self.world.draw(RngStream::Workload, |rng| rng.random_range(0..3));
         for _ in 0..repeats {
-            let (workload, again) = (self.clone(), notice(amount_idr));
+            let workload = self.clone();
+            let again = notice(amount_idr);
             SimRuntime::spawn(async move {
                 sleep(workload.world.micros(RngStream::Workload, NOTICE_DELAY)).await;
                 workload.call_with_retries(again).await
@@ -260,7 +261,8 @@ impl Workload {
             self.call_with_retries(command).await;
         }
         if self.one_in(2) {
-            let (document, again) = (document(0), Command::StampDocument { order, document: document(0) });
+            let document = document(0);
+let again = Command::StampDocument { order, document };
             self.call_with_retries(reseller().map_or(again, |account| Command::StampFromAccount { account, document })).await;
         }
     }
@@ -276,7 +278,8 @@ impl Workload {
             reference: SettlementReference::new(reference).expect("plain"),
         };
         if self.one_in(8) {
-            let (workload, other) = (self.clone(), settle("t2", amount_idr));
+            let workload = self.clone();
+            let other = settle("t2", amount_idr);
             SimRuntime::spawn(async move { workload.call_with_retries(other).await });
         }
         if self.one_in(8) {

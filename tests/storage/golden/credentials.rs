@@ -11,7 +11,8 @@ use super::{audit_record, meta};
 
 fn changes() -> [LifeCycleChange; 3] {
     let clerk = |name, credential| Caller::new(Role::Clerk, name, credential).unwrap();
-    let (id, holder) = ([1; 8], clerk("desk", Credential::ApiKey));
+    let id = [1; 8];
+    let holder = clerk("desk", Credential::ApiKey);
     let revoked = RevokedName { holder: clerk("leaver", Credential::Certificate), valid_from_until: LedgerTime(900_000) };
     [
         LifeCycleChange::CreateExpiringKey { id, secret: [2; 32], holder, expires_at: LedgerTime(90) },

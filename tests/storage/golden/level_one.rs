@@ -80,7 +80,8 @@ fn command_of_a_drill_round_trips() {
 
 /// A ledger with every field of fees, reversals and corrections, and the commands that made it.
 fn undone() -> (MemoryLedger, AuditRecord) {
-    let (idr, at) = (Rupiah::from_idr, |offset| Place { log_index: 12, offset });
+    let idr = Rupiah::from_idr;
+    let at = |offset| Place { log_index: 12, offset };
     let details = PaymentDetails {
         fee: idr(141),
         other_ids: vec![payment_name(8).payment_id],
@@ -113,7 +114,8 @@ fn undone() -> (MemoryLedger, AuditRecord) {
         reverse(3, "r1", ReversalKind::Refund, ReversedAmount::Total(idr(7))),
         reverse(3, "r2", ReversalKind::Refund, ReversedAmount::Whole),
     ];
-    let (mut ledger, now) = (MemoryLedger::default(), LedgerTime(1_725_000_000_000));
+    let mut ledger = MemoryLedger::default();
+    let now = LedgerTime(1_725_000_000_000);
     let execute = |(offset, command): (u32, &Command)| {
         let Ok(decision) = apply_at_level(&ledger, FeatureLevel::ONE, at(offset), now, command);
         assert!(!decision.changes.is_empty(), "{decision:?}");

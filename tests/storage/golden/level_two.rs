@@ -21,7 +21,8 @@ use crate::support::{
 };
 
 fn commands() -> Vec<Command> {
-    let (series, first) = (series_code(0), StampNumber::new(5).unwrap());
+    let series = series_code(0);
+    let first = StampNumber::new(5).unwrap();
     let sale = LostSale {
         order: order_id(8),
         account: Some(AccountId::new("portal-1").unwrap()),
@@ -30,7 +31,8 @@ fn commands() -> Vec<Command> {
         amount: Rupiah::from_idr(20_141),
         details: PaymentDetails { fee: Rupiah::from_idr(141), ..PaymentDetails::default() },
     };
-    let (amount, reference) = (Rupiah::from_idr(22_500), SettlementReference::new("t1").unwrap());
+    let amount = Rupiah::from_idr(22_500);
+    let reference = SettlementReference::new("t1").unwrap();
     let stamping =
         LostStamping { order: order_id(8), document: document(3), series, number: first, at: LedgerTime(7), reference: None };
     let leases = LeaseChange { revision: 1, target: Some("s3://b/p".into()), record: 4, ceilings: vec![(series, 90)] };
@@ -53,10 +55,13 @@ fn commands() -> Vec<Command> {
 }
 
 fn refund_commands() -> Vec<Command> {
-    let (amount, id) = (Rupiah::from_idr(7_000), |text| SettlementReference::new(text).unwrap());
-    let (of_2, link) = (|step: RefundStep| step.of(payment_name(2)), Channel::Link(1));
+    let amount = Rupiah::from_idr(7_000);
+    let id = |text| SettlementReference::new(text).unwrap();
+    let of_2 = |step: RefundStep| step.of(payment_name(2));
+    let link = Channel::Link(1);
     let admin = Caller::new(Role::Admin, "root", Credential::LocalSocket).unwrap();
-    let (daily_cap, second_clerk_above) = (Rupiah::from_idr(90_000), Some(Rupiah::from_idr(80_000)));
+    let daily_cap = Rupiah::from_idr(90_000);
+    let second_clerk_above = Some(Rupiah::from_idr(80_000));
     let policy =
         RefundPolicy { version: 1, midtrans: true, payout_links: true, daily_cap, second_clerk_above, ..Default::default() };
     let details = PaymentDetails { method: Some(PaymentMethod::Qris), ..PaymentDetails::default() };
@@ -82,8 +87,11 @@ fn refund_commands() -> Vec<Command> {
 }
 
 fn document_commands() -> Vec<Command> {
-    let (series, order, document) = (series_code(0), order_id(2), document(7));
-    let (reference, number) = (|text| DocumentRef::new(text).unwrap(), |number| StampNumber::new(number).unwrap());
+    let series = series_code(0);
+    let order = order_id(2);
+    let document = document(7);
+    let reference = |text| DocumentRef::new(text).unwrap();
+    let number = |number| StampNumber::new(number).unwrap();
     let stamp = |source, text| Command::from(DocumentCommand::Stamp { source, document, reference: reference(text) });
     let sealed = |byte| SealedFile { series, number: number(1), document, file: DocumentDigest::from_bytes([byte; 32]) };
     let lost = LostStamping { order, document, series, number: number(2), at: LedgerTime(7), reference: Some(reference("c")) };
@@ -127,14 +135,18 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
 #[tokio::test]
 async fn keys_of_references_and_seals_are_frozen() {
     let dir = tempfile::tempdir().unwrap();
-    let (ledger, commands) = (open_ledger(dir.path()).unwrap(), document_commands());
+    let ledger = open_ledger(dir.path()).unwrap();
+    let commands = document_commands();
     ledger.apply(vec![raise_level(0, FeatureLevel(2)), entry(1, 1, commands)]).await.unwrap();
     drop(ledger);
     let of_reference = "7374616d70726566cdcab7f72689ef46157133e27003b424f8b2cbfcfbf9758f";
     let of_stamping = "7374616d707265662af427e1b58410f334fe84f7a89cd45830e6788b9558e0c4";
     let of_order = "7374616d70726566fedba6f9097b7c3121a6a6a0218af46c2e3a4f83deaa50a2";
-    let (order, account) = (hex::encode(order_id(2).as_bytes()), hex::encode("portal-1/"));
-    let (series, place, document) = (hex::encode("A00"), "000000000000000100000003", "07".repeat(32));
+    let order = hex::encode(order_id(2).as_bytes());
+    let account = hex::encode("portal-1/");
+    let series = hex::encode("A00");
+    let place = "000000000000000100000003";
+    let document = "07".repeat(32);
     in_the_database(dir.path(), |database| {
         let value_of = |key: String| database.get(hex::decode(key).unwrap()).unwrap().map(hex::encode);
         assert!(value_of(format!("06{order}{of_stamping}")).is_some());
@@ -147,7 +159,8 @@ async fn keys_of_references_and_seals_are_frozen() {
 }
 
 fn encodings_of(commands: Vec<Command>, audit: &'static str, stored: &'static str) -> Vec<(&'static str, Vec<u8>)> {
-    let (mut ledger, now) = (MemoryLedger::default(), LedgerTime(1_725_000_000_000));
+    let mut ledger = MemoryLedger::default();
+    let now = LedgerTime(1_725_000_000_000);
     let execute = |(log_index, command): (u64, &Command)| {
         let Ok(decision) = apply(&ledger, Place { log_index, offset: 0 }, now, command);
         assert!(!decision.changes.is_empty(), "{decision:?}");

@@ -46,7 +46,8 @@ fn history(seed: u64) -> Vec<CommittedEntry> {
     let in_both =
         |commands: Vec<Command>| commands.into_iter().flat_map(|it| [it.clone(), it.in_drill(DrillId::new(1))]).collect();
     let mut log = vec![raise_level(0, FeatureLevel::LATEST), entry(1, 1, in_both(vec![open_series(0), open_series(1)]))];
-    let (mut twin, mut dice) = (Twin::of(&log), Dice::new(seed));
+    let mut twin = Twin::of(&log);
+    let mut dice = Dice::new(seed);
     for index in 2..80 {
         let command = |_| match (dice.below(ORDERS), dice.below(10)) {
             (order, 0) => vec![place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)],
@@ -64,7 +65,8 @@ fn history(seed: u64) -> Vec<CommittedEntry> {
 async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
     for seed in 0..3 {
         let dir = tempfile::tempdir().unwrap();
-        let (mut ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        let mut ledger = open_ledger(dir.path()).unwrap();
+        let mut twin = Twin::default();
         for (nth, group) in history(seed).chunks(5).enumerate() {
             assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
             if nth == 8 {
@@ -91,7 +93,8 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
 
 #[test]
 fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() {
-    let (dir, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(0));
+    let dir = tempfile::tempdir().unwrap();
+    let mut dice = Dice::new(0);
     let real = Twin::of(&history(0)).ledger.into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
     let damage = |mut record| {
         match (&mut record, dice.below(6)) {

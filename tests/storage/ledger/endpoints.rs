@@ -11,7 +11,9 @@ use crate::support::{Twin, assert_sound, entry, open_ledger};
 
 #[tokio::test]
 async fn endpoint_is_stored_whole() {
-    let (dir, mut twin, shop) = (tempfile::tempdir().unwrap(), Twin::default(), PortalName::new("shop").unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let mut twin = Twin::default();
+    let shop = PortalName::new("shop").unwrap();
     let commands = commands();
     let entries = (1..).zip(commands.chunks(2)).map(|(index, commands)| entry(index, index, commands.to_vec()));
     for entry in [raise_level(0, FeatureLevel::LATEST)].into_iter().chain(entries) {

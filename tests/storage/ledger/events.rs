@@ -165,7 +165,8 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
     story.one(place(2, "a", "A24", 1), &[]).await;
     story.one(with_details(pay("p2", 2, 10_000), 0, &["alias"]), &["order.paid a 2 p2 10000"]).await;
     story.one(void(2), &["order.voided a 2 p2 0", "refund.due a 2 p2 7500"]).await;
-    let (series, restore) = (series_code("A24"), Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 });
+    let series = series_code("A24");
+    let restore = Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 };
     let begin = RecoveryCommand::Begin(RecoveryTerms::default()).into();
     story.all(vec![restore, Command::SkipSerials { series, floor: 50 }, begin], &["ledger.restored - 0 - 0"]).await;
 

@@ -44,7 +44,9 @@ fn trade() -> Vec<Command> {
         commands.extend([place_order(order), record_payment(order, order, price), stamp_document(order, order)]);
     }
     let details = Box::new(PaymentDetails { other_ids: vec![PaymentId::new("alias").unwrap()], ..PaymentDetails::default() });
-    let (payment, order, amount) = (payment_name(99), order_id(1), Rupiah::from_idr(1));
+    let payment = payment_name(99);
+    let order = order_id(1);
+    let amount = Rupiah::from_idr(1);
     commands.push(Command::RecordDetailedPayment { payment, order, amount, details });
     commands
 }
@@ -61,7 +63,8 @@ impl Stopped {
 
     /// The real ledger and one drill have traded.
     async fn new() -> Self {
-        let (node, mut all) = (Self::empty(), entries(0, 2));
+        let node = Self::empty();
+        let mut all = entries(0, 2);
         let in_drill = trade().into_iter().map(|command| command.in_drill(DrillId::new(1))).collect();
         all.extend([raise_level(2, FeatureLevel::ONE), entry(3, 1, trade()), entry(4, 1, in_drill)]);
         node.open().apply(all).await.unwrap();
@@ -185,9 +188,11 @@ async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() 
         let node = Stopped::new().await;
         node.open().build_snapshot().await.unwrap();
         node.damage(tag, is_of_drill, LOSE);
-        let (source, (_dir, target)) = (node.open(), ledger_with(3).await);
+        let source = node.open();
+        let (_dir, target) = ledger_with(3).await;
         source.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
-        let (snapshot, before) = (source.build_snapshot().await.unwrap().1, target.meta());
+        let snapshot = source.build_snapshot().await.unwrap().1;
+        let before = target.meta();
         let received = receive(&snapshot, &target).await;
         let error = target.verify_received(received.clone()).await.expect_err("the receiver checks the indexes");
         assert!(
@@ -211,7 +216,9 @@ async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() 
 
 #[tokio::test]
 async fn indexes_that_the_first_release_left_missing_or_stale_are_no_fault() {
-    let (node, all, mut twin) = (Stopped::empty(), entries(5, 120), Twin::default());
+    let node = Stopped::empty();
+    let all = entries(5, 120);
+    let mut twin = Twin::default();
     for (round, part) in all.chunks(60).enumerate() {
         let db = node.database();
         part.iter().for_each(|entry| twin.apply_as_released(&db, entry));

@@ -64,9 +64,10 @@ impl Ledgers {
 
     /// The orders come from a window that moves on, so that most find their payment.
     fn any_command(&mut self) -> Command {
-        let (order, is_level_one) =
-            (self.next_index() / 2 + self.dice.below(8), self.twin.meta.cluster.level > FeatureLevel::BASE);
-        let (stamps, payment) = (1 + order % 4 / 2, order * 2 + self.dice.below(2));
+        let order = self.next_index() / 2 + self.dice.below(8);
+        let is_level_one = self.twin.meta.cluster.level > FeatureLevel::BASE;
+        let stamps = 1 + order % 4 / 2;
+        let payment = order * 2 + self.dice.below(2);
         let older = self.dice.below(order + 1);
         let command = match self.dice.below(if is_level_one { 19 } else { 14 }) {
             0..4 => place(order, stamps),
@@ -124,7 +125,8 @@ impl Ledgers {
     }
 
     fn check(&self, ledger: &RocksLedger) {
-        let (view, records) = (ledger.view().of_ledger(self.drill), self.records());
+        let view = ledger.view().of_ledger(self.drill);
+        let records = self.records();
         assert_eq!(account_indexes_match_records(records, &view).unwrap(), []);
         (0..3).for_each(|number| check_account(&view, records, &account(number)));
         (0..self.next_index() / 2 + 8).for_each(|number| check_order(&view, records, order_id(number)));
@@ -133,7 +135,8 @@ impl Ledgers {
 
 fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
     let mut orders: Vec<Order> = records.all_orders().filter(|order| order.account == *account).cloned().collect();
-    let (mut listed, mut next) = (Vec::new(), Some(Vec::new()));
+    let mut listed = Vec::new();
+    let mut next = Some(Vec::new());
     while let Some(from) = next {
         let page = view.account_orders_page(account, &from, 7, |_| true).unwrap();
         listed.extend(page.records);
@@ -206,7 +209,8 @@ async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
 #[tokio::test]
 async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut both, drills) = (Ledgers::start(dir.path(), 7), [None, DrillId::new(1), DrillId::new(2)]);
+    let mut both = Ledgers::start(dir.path(), 7);
+    let drills = [None, DrillId::new(1), DrillId::new(2)];
     let ledger = open_small(dir.path());
     both.raise_level(&ledger).await;
     for drill in drills.into_iter().cycle().take(9) {
@@ -228,10 +232,12 @@ async fn spent_orders_leave_the_queue_in_any_order() {
     const SPENT: u64 = 200;
     let dir = tempfile::tempdir().unwrap();
     let mut both = Ledgers::start(dir.path(), 0);
-    let (ledger, order) = (open_small(dir.path()), |nth: u64| nth * 3);
+    let ledger = open_small(dir.path());
+    let order = |nth: u64| nth * 3;
     both.raise_level(&ledger).await;
     // One entry, whose orders are paid in another order than they were placed.
-    let (all, pay) = (0..SPENT + 2, |nth| record_payment(nth, order(nth), 10_000));
+    let all = 0..SPENT + 2;
+    let pay = |nth| record_payment(nth, order(nth), 10_000);
     both.run(&ledger, all.clone().rev().map(|nth| place(order(nth), 1)).chain(all.map(pay)).collect()).await;
     // The first and the last stay unused.
     for nth in 0..SPENT {
@@ -283,8 +289,10 @@ async fn layout_is_frozen() {
     both.run(&open_small(dir.path()), paid.into_iter().flatten().chain(rest).collect()).await;
 
     assert_eq!(open_database(dir.path()).get(b"\x00groups").unwrap(), Some(3_u64.to_be_bytes().into()));
-    let (shop, [three, six, nine]) = (hex::encode("shop/"), [3, 6, 9].map(|id| format!("{id:032x}")));
-    let (at, document) = (|offset: u32| format!("0000000000000003{offset:08x}"), "dd".repeat(32));
+    let shop = hex::encode("shop/");
+    let [three, six, nine] = [3, 6, 9].map(|id| format!("{id:032x}"));
+    let at = |offset: u32| format!("0000000000000003{offset:08x}");
+    let document = "dd".repeat(32);
     let expected = [
         format!("12{six}="),
         format!("12{six}{}=04{}", at(6), hex::encode("midtrans/pay-1")),

@@ -88,7 +88,8 @@ pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, 
 
 /// Commands that remove and replace records, with their indexes, also within one entry.
 fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Command {
-    let (number, amount) = (dice.below(6), Rupiah::from_idr(1 + dice.below(2) * 9_999));
+    let number = dice.below(6);
+    let amount = Rupiah::from_idr(1 + dice.below(2) * 9_999);
     let payment = payment_name(number);
     let refund = ledger.peek_refund(&payment);
     match dice.below(8) {
@@ -115,7 +116,9 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
 #[tokio::test]
 async fn corrections_leave_records_indexes_and_digest_in_step() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut ledger, mut twin, mut dice) = (open_ledger(dir.path()).unwrap(), Twin::default(), Dice::new(1));
+    let mut ledger = open_ledger(dir.path()).unwrap();
+    let mut twin = Twin::default();
+    let mut dice = Dice::new(1);
     let mut group = entries(0, 3);
     let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
     group.push(CommittedEntry { position: position(3), body: EntryBody::Commands(raise) });
@@ -150,7 +153,8 @@ async fn disk_and_memory_ledgers_agree() {
     for seed in 0..4 {
         let dir = tempfile::tempdir().unwrap();
         let ledger = open_ledger(dir.path()).unwrap();
-        let (mut twin, mut dice) = (Twin::default(), Dice::new(seed));
+        let mut twin = Twin::default();
+        let mut dice = Dice::new(seed);
         let mut left = entries(seed, 150);
         while !left.is_empty() {
             let group: Vec<_> = left.drain(..left.len().min(1 + usize::try_from(dice.below(9)).unwrap())).collect();
@@ -183,7 +187,8 @@ async fn disk_and_memory_ledgers_agree() {
 async fn applied_entries_survive_restart() {
     for seed in 10..14 {
         let dir = tempfile::tempdir().unwrap();
-        let (mut ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        let mut ledger = open_ledger(dir.path()).unwrap();
+        let mut twin = Twin::default();
         // Ids repeat, so after a restart some are found in the files and some in the cache.
         for (number, entry) in entries(seed, 150).into_iter().enumerate() {
             let expected = twin.apply(std::slice::from_ref(&entry));
@@ -199,8 +204,10 @@ async fn applied_entries_survive_restart() {
 
 #[tokio::test]
 async fn digest_is_independent_of_batching() {
-    let (one, many) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let (at_once, one_by_one) = (open_ledger(one.path()).unwrap(), open_ledger(many.path()).unwrap());
+    let one = tempfile::tempdir().unwrap();
+    let many = tempfile::tempdir().unwrap();
+    let at_once = open_ledger(one.path()).unwrap();
+    let one_by_one = open_ledger(many.path()).unwrap();
     at_once.apply(entries(9, 60)).await.unwrap();
     for entry in entries(9, 60) {
         one_by_one.apply(vec![entry]).await.unwrap();
@@ -245,7 +252,9 @@ async fn recent_digests_are_bounded() {
 
 #[tokio::test]
 async fn applies_lost_in_power_cut_are_replayed_from_log() {
-    let (dir, after_cut, all) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), entries(7, 57));
+    let dir = tempfile::tempdir().unwrap();
+    let after_cut = tempfile::tempdir().unwrap();
+    let all = entries(7, 57);
     let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     let record =
         |(index, entry): (u64, &CommittedEntry)| LogRecord { index, bytes: codec::encode_entry(&entry.position, &entry.body) };

@@ -59,7 +59,8 @@ async fn quotas_leave_records_and_digest_in_step() {
     let mut refusals = BTreeSet::new();
     for seed in 0..3 {
         let dir = tempfile::tempdir().unwrap();
-        let (mut ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        let mut ledger = open_ledger(dir.path()).unwrap();
+        let mut twin = Twin::default();
         for (nth, group) in history(seed).chunks(3).enumerate() {
             let replies = ledger.apply(group.to_vec()).await.unwrap();
             assert_eq!(replies, twin.apply(group), "seed {seed}");
@@ -82,7 +83,8 @@ async fn quotas_leave_records_and_digest_in_step() {
 
 #[test]
 fn damaged_quotas_have_the_same_violations_on_disk_as_in_memory() {
-    let (dir, mut nth) = (tempfile::tempdir().unwrap(), 0);
+    let dir = tempfile::tempdir().unwrap();
+    let mut nth = 0;
     let real = Twin::of(&history(0)[..6]).ledger.into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
     let damage = |mut record| {
         if let Change::Quota(quota) = &mut record {

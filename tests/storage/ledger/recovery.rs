@@ -118,7 +118,8 @@ impl World {
 
     fn sale(&self, id: OrderId) -> Option<LostSale> {
         let order = self.twin.ledger.peek_order(id)?;
-        let (account, payment) = (Some(order.account.clone()), order.issue()?.paid_by.clone());
+        let account = Some(order.account.clone());
+        let payment = order.issue()?.paid_by.clone();
         Some(LostSale {
             order: id,
             account,
@@ -148,7 +149,8 @@ impl World {
     /// Few orders, so that the histories meet on the same records.
     fn commands(&self, dice: &mut Dice) -> Vec<Command> {
         let number = dice.below(40);
-        let (payment, price) = (payment_name(number), u64::from(quantity_of(number)) * 10_000);
+        let payment = payment_name(number);
+        let price = u64::from(quantity_of(number)) * 10_000;
         vec![match dice.below(18) {
             0..2 => place_order(number),
             2..4 => record_payment(number, number, price),
@@ -202,7 +204,8 @@ fn request_of(command: &Command, outcome: &Outcome) -> (OrderId, DocumentDigest)
 async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back() {
     let mut seen = [0; 7];
     for seed in 0..6 {
-        let (mut world, mut dice) = (World::new(), Dice::new(seed));
+        let mut world = World::new();
+        let mut dice = Dice::new(seed);
         world.run(&mut dice, 90);
         world.restore(60);
         world.run(&mut dice, 60);
@@ -214,7 +217,8 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
         }
 
         let dir = tempfile::tempdir().unwrap();
-        let (ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        let ledger = open_ledger(dir.path()).unwrap();
+        let mut twin = Twin::default();
         for group in world.log.chunks(7) {
             assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
         }

@@ -42,7 +42,8 @@ fn any_reference(dice: &mut Dice, ledger: &MemoryLedger, number: u64, is_known: 
 
 /// The references of the money that the buyer has got back.
 fn transfers(ledger: &MemoryLedger, number: u64) -> Vec<SettlementReference> {
-    let (payment, refund) = (ledger.peek_payment(&payment_name(number)), ledger.peek_refund(&payment_name(number)));
+    let payment = ledger.peek_payment(&payment_name(number));
+    let refund = ledger.peek_refund(&payment_name(number));
     let reversals = payment.iter().flat_map(|payment| &payment.reversals).map(|reversal| &reversal.reference);
     let settlements = refund.iter().flat_map(|it| it.payout.parts.iter().map(|part| &part.settlement).chain(&it.settled));
     reversals.chain(settlements.map(|settlement| &settlement.reference)).cloned().collect()
@@ -52,9 +53,10 @@ fn transfers(ledger: &MemoryLedger, number: u64) -> Vec<SettlementReference> {
 fn any_step(dice: &mut Dice, ledger: &MemoryLedger, number: u64) -> RefundStep {
     let refund = ledger.peek_refund(&payment_name(number));
     let (payout, due) = refund.map_or((Default::default(), Rupiah::from_idr(1)), |it| (it.payout.clone(), it.amount));
-    let (reference, next_link) = (any_reference(dice, ledger, number, false), Channel::Link(payout.links + 1));
-    let (attempts, obstacle) =
-        (payout.attempts(), pick(dice, &[Obstacle::LowBalance, Obstacle::WindowClosed, Obstacle::LinkFailed]));
+    let reference = any_reference(dice, ledger, number, false);
+    let next_link = Channel::Link(payout.links + 1);
+    let attempts = payout.attempts();
+    let obstacle = pick(dice, &[Obstacle::LowBalance, Obstacle::WindowClosed, Obstacle::LinkFailed]);
     let (channel, amount, sends, known) =
         payout.attempt.map_or((Channel::Refund, due, 1, None), |it| (it.channel, it.amount, it.sends, it.reference));
     let paid = match channel {
@@ -78,9 +80,11 @@ fn any_step(dice: &mut Dice, ledger: &MemoryLedger, number: u64) -> RefundStep {
 
 fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
     let number = pick(dice, &[2, 2, 2, 3]);
-    let (payment, order, refund) = (payment_name(number), order_id(ORDER), ledger.peek_refund(&payment_name(number)));
-    let (reference, some) =
-        (any_reference(dice, ledger, number, false), Rupiah::from_idr(pick(dice, &[141, 4_000, 10_000, 15_000])));
+    let payment = payment_name(number);
+    let order = order_id(ORDER);
+    let refund = ledger.peek_refund(&payment_name(number));
+    let reference = any_reference(dice, ledger, number, false);
+    let some = Rupiah::from_idr(pick(dice, &[141, 4_000, 10_000, 15_000]));
     let due = refund.map_or(some, |refund| refund.amount);
     match dice.below(30) {
         0..2 => paid(number, pick(dice, &[0, 141, 12_000])),
@@ -142,7 +146,9 @@ impl World {
     }
 
     fn execute(&mut self, command: &Command) {
-        let (index, before, seed) = (self.log.len() as u64, self.twin.ledger.clone(), self.seed);
+        let index = self.log.len() as u64;
+        let before = self.twin.ledger.clone();
+        let seed = self.seed;
         // After the opening, each entry is five minutes later, so that attempts can be abandoned.
         self.log.push(entry(index, 1_000 + index.saturating_sub(8) * 300_000, vec![command.clone()]));
         let reply = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0).remove(0);
@@ -182,7 +188,8 @@ impl World {
                 assert!(!transfers(&self.twin.ledger, number).contains(&reference), "seed {}", self.seed);
             }
         }
-        let (Ok(totals), ledger) = (self.twin.ledger.totals(), &self.twin.ledger);
+        let Ok(totals) = self.twin.ledger.totals();
+        let ledger = &self.twin.ledger;
         assert_eq!([totals.refunded, totals.reversed, totals.lost], [Rupiah::ZERO; 3], "seed {}", self.seed);
         let order = ledger.peek_order(order_id(ORDER)).unwrap();
         let refund = ledger.peek_refund(&payment_name(ORDER));
@@ -197,7 +204,8 @@ impl World {
 async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
     let mut seen = BTreeSet::new();
     for seed in 0..SEEDS {
-        let (mut world, mut dice) = (World::new(seed), Dice::new(seed));
+        let mut world = World::new(seed);
+        let mut dice = Dice::new(seed);
         for _ in 0..ENTRIES {
             world.execute(&any_command(&mut dice, &world.twin.ledger));
         }
@@ -207,7 +215,8 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
             continue;
         }
         let dir = tempfile::tempdir().unwrap();
-        let (ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
+        let ledger = open_ledger(dir.path()).unwrap();
+        let mut twin = Twin::default();
         for group in world.log.chunks(7) {
             assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
         }

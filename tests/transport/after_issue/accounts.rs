@@ -91,7 +91,8 @@ async fn duplicates_use_one_stamp_within_a_batch_and_across_concurrent_calls() {
 
     submit_all(&mut node, (2..22).flat_map(|order| buy(order, "ani", "AAA", 1))).await;
     let calls = (0..80).map(|nth| {
-        let (mut client, document) = (node.client.clone(), 10 + nth % 10);
+        let mut client = node.client.clone();
+        let document = 10 + nth % 10;
         async move { (document, client.stamp_from_account(patiently(from("ani", document))).await.unwrap().into_inner().number) }
     });
     let pairs: BTreeSet<_> = join_all(calls).await.into_iter().collect();
@@ -139,7 +140,8 @@ async fn orders_are_listed_newest_first_whatever_their_ids() {
 
 #[tokio::test]
 async fn account_with_more_orders_than_one_read_examines_is_counted_and_listed_whole() {
-    let (mut node, orders) = (start_with_series().await, LIST_RECORDS_EXAMINED_MAX as u32 + 1);
+    let mut node = start_with_series().await;
+    let orders = LIST_RECORDS_EXAMINED_MAX as u32 + 1;
     node.admin.open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") }).await.unwrap();
     let bought = (1..=orders).flat_map(|order| buy(order, "reseller", "BBB", 1));
     submit_all(&mut node, [place(0, "reseller", "AAA", 1)].into_iter().chain(bought)).await;

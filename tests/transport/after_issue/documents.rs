@@ -218,7 +218,9 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
     for file in [12, 11] {
         seal(&node, &code, 3, file).await.unwrap();
     }
-    let (document_sha256, document_ref, sealed_sha256) = (vec![3; 32], "a".into(), vec![vec![12; 32], vec![11; 32]]);
+    let document_sha256 = vec![3; 32];
+    let document_ref = "a".into();
+    let sealed_sha256 = vec![vec![12; 32], vec![11; 32]];
     let expected =
         v1::UsedStamp { order_id, series_code, number, code, document_sha256, document_ref, stamped_at_ms, sealed_sha256 };
     assert_eq!(page(&node, &filtered(&[], "a")).await.unwrap().stamps, [expected]);

@@ -19,7 +19,8 @@ fn id(number: u32) -> String {
 
 /// An order of two stamps, paid by `p-<number>`.
 async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
-    let (account_id, series_code) = ("portal-1".into(), "AAA".into());
+    let account_id = "portal-1".into();
+    let series_code = "AAA".into();
     node.client
         .place_order(v1::PlaceOrderRequest { order_id: id(number), account_id, series_code, quantity: 2 })
         .await
@@ -28,7 +29,8 @@ async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
 }
 
 async fn pay(node: &mut TestNode, payment: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentResponse {
-    let (gateway, payment_id) = ("midtrans".into(), payment.into());
+    let gateway = "midtrans".into();
+    let payment_id = payment.into();
     let notice = v1::RecordPaymentRequest { gateway, payment_id, order_id: id(order), amount_idr, ..Default::default() };
     node.client.record_payment(notice).await.unwrap().into_inner()
 }
@@ -42,7 +44,8 @@ fn stamp(order: u32, document: u8) -> v1::StampDocumentRequest {
 }
 
 fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundRequest {
-    let (gateway, payment_id) = ("midtrans".into(), payment.into());
+    let gateway = "midtrans".into();
+    let payment_id = payment.into();
     SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.into() }
 }
 
@@ -56,7 +59,8 @@ fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
 }
 
 fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
-    let (gateway, payment_id) = ("midtrans".into(), format!("p-{payment}"));
+    let gateway = "midtrans".into();
+    let payment_id = format!("p-{payment}");
     Command::RecordPayment(v1::RecordPaymentRequest {
         gateway,
         payment_id,
@@ -68,7 +72,8 @@ fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
 
 /// Submits the commands in as few batches as possible.
 async fn submit_all(node: &mut TestNode, commands: impl IntoIterator<Item = Command>) -> Vec<CommandResponse> {
-    let (commands, mut results) = (Vec::from_iter(commands), Vec::new());
+    let commands = Vec::from_iter(commands);
+    let mut results = Vec::new();
     for batch in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
         let commands = batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
         let response = node.client.submit_batch(patiently(v1::SubmitBatchRequest { batch_id: 1, commands })).await.unwrap();
@@ -172,7 +177,8 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
     let page = async |node: &mut TestNode, page_token: String| {
         node.admin.list_refunds_due(ListRefundsDueRequest { page_size: 2, page_token }).await.unwrap().into_inner()
     };
-    let (mut found, mut token) = (Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut token = String::new();
     loop {
         let answer = page(&mut node, token).await;
         assert!(answer.mark.is_some());
@@ -257,7 +263,8 @@ async fn batches_carry_stamps_and_voids() {
 #[tokio::test]
 async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     let mut node = start_with_series().await;
-    let (account_id, series_code) = ("portal-1".into(), "AAA".into());
+    let account_id = "portal-1".into();
+    let series_code = "AAA".into();
     node.client.place_order(v1::PlaceOrderRequest { order_id: id(1), account_id, series_code, quantity: 1 }).await.unwrap();
     let not_issued = refused(Code::FailedPrecondition, "ORDER_NOT_ISSUED");
     assert_eq!(code_reason_effect(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()), not_issued);

@@ -20,7 +20,8 @@ fn ids(payments: &[v1::Payment]) -> Vec<&str> {
 }
 
 async fn list(node: &mut TestNode, order: u32, page_size: u32) -> Vec<v1::Payment> {
-    let (mut request, mut all) = (ListPaymentsRequest { order_id: id(order), page_size, ..Default::default() }, Vec::new());
+    let mut request = ListPaymentsRequest { order_id: id(order), page_size, ..Default::default() };
+    let mut all = Vec::new();
     loop {
         let page = node.admin.list_payments(patiently(request.clone())).await.unwrap().into_inner();
         all.extend(page.payments);
@@ -71,8 +72,9 @@ async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
 
 #[tokio::test]
 async fn payments_beyond_the_limit_are_announced_and_can_be_listed() {
-    let (mut node, shown, all) =
-        (start_with_series().await, ORDER_PAYMENTS_SHOWN_MAX as u32, LIST_RECORDS_EXAMINED_MAX as u32 + 1);
+    let mut node = start_with_series().await;
+    let shown = ORDER_PAYMENTS_SHOWN_MAX as u32;
+    let all = LIST_RECORDS_EXAMINED_MAX as u32 + 1;
     submit_all(
         &mut node,
         [place(1, "ani", "AAA", 2), payment(all, 2, 1)].into_iter().chain((0..shown).map(|nth| payment(nth, 1, 1))),

@@ -36,7 +36,9 @@ fn name(id: &str) -> PaymentName {
 }
 
 fn payment(payment_id: &str) -> v1::RecordPaymentRequest {
-    let (gateway, payment_id, method) = ("midtrans".into(), payment_id.into(), "qris".into());
+    let gateway = "midtrans".into();
+    let payment_id = payment_id.into();
+    let method = "qris".into();
     v1::RecordPaymentRequest { gateway, payment_id, order_id: id(1), amount_idr: 5_000, method, ..Default::default() }
 }
 
@@ -49,7 +51,9 @@ fn transfer(payment_id: &str, reference: &str) -> TransferRequest {
 }
 
 fn settlement(payment_id: &str, reference: &str) -> SettleRefundRequest {
-    let (gateway, payment_id, reference) = ("midtrans".into(), payment_id.into(), reference.into());
+    let gateway = "midtrans".into();
+    let payment_id = payment_id.into();
+    let reference = reference.into();
     SettleRefundRequest { gateway, payment_id, amount_idr: 5_000, reference }
 }
 
@@ -137,7 +141,8 @@ async fn list_to_pay_from_has_only_what_nobody_else_pays() {
     assert_eq!((ids(&first.refunds), first.refunds_skipped, first.next_page_token.as_str()), (vec!["bounced"], 6, ""));
 
     let of_clerks = ListRefundsRequest { payers: vec![Payer::Clerk.into()], ..Default::default() };
-    let (in_flight, off) = (vec![State::InFlight.into()], RefundPolicy::default());
+    let in_flight = vec![State::InFlight.into()];
+    let off = RefundPolicy::default();
     for (request, expected) in [
         (ListRefundsRequest { states: in_flight.clone(), ..Default::default() }, &["sent", "claimed"][..]),
         (ListRefundsRequest { states: in_flight, ..of_clerks.clone() }, &["claimed"]),

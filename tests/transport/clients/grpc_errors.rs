@@ -76,9 +76,12 @@ async fn size_limits_apply_after_decompression() {
 #[tokio::test]
 async fn request_that_can_never_succeed_is_a_refusal() {
     let mut node = start_with_series().await;
-    let (before, message) = (last_index(&mut node).await, order(1).encode_to_vec());
-    let (client, admin) = (node.client_address.clone(), node.admin_address.clone());
-    let (unsupported, malformed) = ((Code::Unimplemented, "UNSUPPORTED"), (Code::Internal, "MALFORMED_REQUEST"));
+    let before = last_index(&mut node).await;
+    let message = order(1).encode_to_vec();
+    let client = node.client_address.clone();
+    let admin = node.admin_address.clone();
+    let unsupported = (Code::Unimplemented, "UNSUPPORTED");
+    let malformed = (Code::Internal, "MALFORMED_REQUEST");
     let rows = [
         (&client, PLACE_ORDER, "snappy", framed(true, &message), unsupported),
         (&client, "POST /stampede.v1.IssuanceService/SubmitStream", "snappy", Vec::new(), unsupported),
@@ -121,7 +124,8 @@ async fn call_without_time_exceeds_its_deadline_and_blames_no_leader() {
     let mut node = start_with_series().await;
     let before = last_index(&mut node).await;
     let stock = |consistency: v1::ReadConsistency| v1::GetStockRequest { consistency: consistency.into() }.encode_to_vec();
-    let (client, admin) = (&node.client_address, &node.admin_address);
+    let client = &node.client_address;
+    let admin = &node.admin_address;
     let reads = [
         (client, "stampede.v1.IssuanceService/GetStock", stock(v1::ReadConsistency::Linearizable)),
         (client, "stampede.v1.IssuanceService/GetStock", stock(v1::ReadConsistency::Stale)),

@@ -20,8 +20,10 @@ fn order_of(account: &str, number: u32) -> Value {
 
 /// Places an order as an earlier release would have.
 async fn store(node: &TestNode, account: &str, number: u32) {
-    let (order, account) = (OrderId::parse(&order_id(number)).unwrap(), AccountId::new(account).unwrap());
-    let (series, quantity) = (SeriesCode::new("AAA").unwrap(), Quantity::new(2).unwrap());
+    let order = OrderId::parse(&order_id(number)).unwrap();
+    let account = AccountId::new(account).unwrap();
+    let series = SeriesCode::new("AAA").unwrap();
+    let quantity = Quantity::new(2).unwrap();
     node.execute(vec![Command::PlaceOrder { order, account, series, quantity }]).await;
 }
 
@@ -29,7 +31,8 @@ async fn store(node: &TestNode, account: &str, number: u32) {
 async fn personal_number_after_a_prefix_never_reaches_the_log() {
     let mut node = start_with_series().await;
     buy(&node, 1).await;
-    let (before, document) = (last_index(&mut node).await, json!({ "document_sha256": "ab".repeat(32) }));
+    let before = last_index(&mut node).await;
+    let document = json!({ "document_sha256": "ab".repeat(32) });
     let referenced = json!({ "document_sha256": "ab".repeat(32), "document_ref": PHONE });
     let mut rows = vec![
         (format!("/v1/accounts/{PHONE}/stamps"), document, "account_id"),
@@ -94,7 +97,8 @@ async fn stream_keeps_its_order_while_an_account_is_looked_up() {
     let mut node = start_with_series().await;
     store(&node, PHONE, 1).await;
     let place = |number, account: &str| {
-        let (order_id, account_id) = (order_id(number), account.to_owned());
+        let order_id = order_id(number);
+        let account_id = account.to_owned();
         Kind::PlaceOrder(v1::PlaceOrderRequest { order_id, account_id, series_code: "AAA".into(), quantity: 2 })
     };
     let cancel = Kind::CancelOrder(v1::CancelOrderRequest { order_id: order_id(2) });

@@ -12,7 +12,8 @@ fn members(object: &Value) -> impl Iterator<Item = &Value> {
 #[tokio::test]
 async fn every_operation_is_described_in_http_terms_and_is_on_the_page() {
     let node = start().await;
-    let (document, page) = (get(&node, "/openapi.json").await.ok(), get(&node, "/docs").await);
+    let document = get(&node, "/openapi.json").await.ok();
+    let page = get(&node, "/docs").await;
     let html = String::from_utf8_lossy(&page.body);
     for operation in members(&document["paths"]).flat_map(members) {
         let id = operation["operationId"].as_str().unwrap();

@@ -26,7 +26,8 @@ fn refunded(state: &str, amount_idr: i64) -> Value {
 #[tokio::test]
 async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     let mut node = start_with_series().await;
-    let (cancel, cancelled) = (format!("/v1/orders/{}/cancel", order_id(1)), json!({ "state": "cancelled", "unused": 0 }));
+    let cancel = format!("/v1/orders/{}/cancel", order_id(1));
+    let cancelled = json!({ "state": "cancelled", "unused": 0 });
     let placed = post(&node, "/v1/orders", &order(1)).await.ok();
     assert_eq!(placed["present"], json!({ "read_index": 0, "order": { "state": "awaiting_payment", "unused": 0 } }));
     assert_eq!(post(&node, &cancel, &json!({})).await.ok()["present"]["order"], cancelled);
@@ -36,7 +37,8 @@ async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     post(&node, "/v1/payments", &payment(1)).await.ok();
     let expected = |state| json!({ "order": cancelled, "payment": refunded(state, 20_000) });
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("due"));
-    let (gateway, payment_id) = ("manual".to_owned(), "p-1".to_owned());
+    let gateway = "manual".to_owned();
+    let payment_id = "p-1".to_owned();
     let settlement = SettleRefundRequest { gateway, payment_id, amount_idr: 20_000, reference: "t-1".into() };
     node.admin.settle_refund(settlement.clone()).await.unwrap();
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("paid"));
@@ -61,7 +63,8 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
     detailed["exclusive_id"] = "only".into();
     let paid = post(&node, "/v1/payments", &detailed).await.ok();
     assert_eq!(paid["present"]["order"], json!({ "state": "issued", "unused": 2 }));
-    let (stamps, document) = (format!("/v1/orders/{}/stamps", order_id(1)), json!({ "document_sha256": "ab".repeat(32) }));
+    let stamps = format!("/v1/orders/{}/stamps", order_id(1));
+    let document = json!({ "document_sha256": "ab".repeat(32) });
     let stamped = post(&node, &stamps, &document).await.ok();
     assert_eq!(stamped["present"], json!({ "read_index": 0, "stamp": { "status": "stamped", "seals": 0 } }));
     let seals = format!("/v1/stamps/{}/seals", stamped["code"].as_str().unwrap());
@@ -70,8 +73,11 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
         assert_eq!(post(&node, &seals, &seal(file)).await.ok()["present"]["stamp"]["seals"], count);
     }
     let mut payments = PaymentServiceClient::new(channel(&node.admin_address).await);
-    let (gateway, payment_id, reference) = ("manual".to_owned(), "p-1".to_owned(), "c-1".to_owned());
-    let (kind, amount) = (v1::ReversalKind::Chargeback.into(), Some(Amount::AmountIdr(10_000)));
+    let gateway = "manual".to_owned();
+    let payment_id = "p-1".to_owned();
+    let reference = "c-1".to_owned();
+    let kind = v1::ReversalKind::Chargeback.into();
+    let amount = Some(Amount::AmountIdr(10_000));
     let chargeback = ReversePaymentRequest { gateway, payment_id, reference, kind, amount };
     payments.reverse_payment(chargeback.clone()).await.unwrap();
     let present = payments.reverse_payment(chargeback).await.unwrap().into_inner().present.unwrap();
@@ -97,8 +103,8 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
 async fn each_result_of_a_batch_has_its_own_state() {
     let node = start_with_series().await;
     buy(&node, 1).await;
-    let (place, cancel) =
-        (|number| json!({ "place_order": order(number) }), json!({ "cancel_order": { "order_id": order_id(2) } }));
+    let place = |number| json!({ "place_order": order(number) });
+    let cancel = json!({ "cancel_order": { "order_id": order_id(2) } });
     let commands = json!([place(2), {}, place(1), cancel, place(2), place(3)]);
     let batch = post(&node, "/v1/batches", &json!({ "commands": commands })).await.ok();
     let state = |result: &Value| result.as_object().unwrap().values().next().unwrap()["present"]["order"]["state"].clone();

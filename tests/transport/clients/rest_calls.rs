@@ -9,7 +9,9 @@ use crate::support::{key, start_with_series};
 
 #[tokio::test]
 async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
-    let (mut node, id, document) = (start_with_series().await, order_id(1), "AB".repeat(32));
+    let mut node = start_with_series().await;
+    let id = order_id(1);
+    let document = "AB".repeat(32);
     let placed = post(&node, "/v1/orders", &order(1)).await.ok();
     assert_eq!((&placed["amount_idr"], &placed["receipt"]["replayed"]), (&json!(20_000), &json!(false)));
     let same =
@@ -134,7 +136,8 @@ async fn node_without_a_leader_asks_for_a_retry_within_the_deadline() {
 async fn both_http_versions_serve_rest() {
     let node = start_with_series().await;
     for (number, is_http2) in [(1, false), (2, true)] {
-        let (address, path) = (&node.client_address, format!("/v1/orders/{}", order_id(number)));
+        let address = &node.client_address;
+        let path = format!("/v1/orders/{}", order_id(number));
         send_in(is_http2, address, "POST /v1/orders", &[JSON], order(number).to_string()).await.ok();
         send_in(is_http2, address, &format!("GET {path}"), &[], "").await.ok();
         let head = send_in(is_http2, address, &format!("HEAD {path}"), &[], "").await;

@@ -47,7 +47,8 @@ async fn http1_needs_exactly_one_host() {
         for (rest, is_refused) in
             [("1.1", true), ("1.1\r\nHost: a\r\nHost: b", true), ("1.1\r\nHost: a", false), ("1.0", false)]
         {
-            let (mut connection, mut response) = (TcpStream::connect(address).await.unwrap(), String::new());
+            let mut connection = TcpStream::connect(address).await.unwrap();
+            let mut response = String::new();
             connection.write_all(format!("GET /nowhere HTTP/{rest}\r\nConnection: close\r\n\r\n").as_bytes()).await.unwrap();
             connection.read_to_string(&mut response).await.unwrap();
             assert_eq!(&response[9..12], if is_refused { "400" } else { "404" }, "{rest}: {response}");
@@ -58,7 +59,8 @@ async fn http1_needs_exactly_one_host() {
 
 #[tokio::test]
 async fn large_cookie_is_accepted_in_both_versions() {
-    let (node, cookie) = (start_with_series().await, format!("a={}", "b".repeat(60_000)));
+    let node = start_with_series().await;
+    let cookie = format!("a={}", "b".repeat(60_000));
     for is_http2 in [false, true] {
         for (address, route) in [(&node.client_address, "GET /v1/stock"), (&node.admin_address, "GET /console/")] {
             assert_eq!(send_in(is_http2, address, route, &[("cookie", &cookie)], "").await.status, 200, "{route}");

@@ -13,7 +13,8 @@ use crate::support::{TEST_TIMEOUT, start_with_series};
 async fn harmless_variants_are_the_same_request() {
     let node = start_with_series().await;
     post(&node, "/v1/payments", &payment(1)).await.ok();
-    let (plain, pretty) = (payment(1).to_string(), format!("{:#}\n", payment(1)));
+    let plain = payment(1).to_string();
+    let pretty = format!("{:#}\n", payment(1));
     let variants = [
         (JSON.1, format!("\u{feff}{plain}")),
         (JSON.1, pretty.replace('\n', "\r\n")),
@@ -32,8 +33,9 @@ async fn harmless_variants_are_the_same_request() {
 #[tokio::test]
 async fn doubtful_bodies_are_refused_and_change_nothing() {
     let mut node = start_with_series().await;
-    let (before, plain, stamps) =
-        (last_index(&mut node).await, payment(1).to_string(), format!("/v1/orders/{}/stamps", order_id(1)));
+    let before = last_index(&mut node).await;
+    let plain = payment(1).to_string();
+    let stamps = format!("/v1/orders/{}/stamps", order_id(1));
     let amount = |text: &str| plain.replace("20000", text);
     let batch = |command: serde_json::Value| json!({ "commands": [command] }).to_string();
     let rows = [
@@ -113,7 +115,8 @@ async fn doubtful_queries_and_headers_are_refused() {
 async fn requests_that_another_site_can_make_a_browser_send_have_no_effect() {
     let mut node = start_with_series().await;
     post(&node, "/v1/orders", &order(1)).await.ok();
-    let (before, origin) = (last_index(&mut node).await, ("origin", "https://other.example"));
+    let before = last_index(&mut node).await;
+    let origin = ("origin", "https://other.example");
     // A whole gRPC request: the prefix, then field 1 with the id.
     let cancel = [&[0, 0, 0, 0, 38, 0x0a, 36], order_id(1).as_bytes()].concat();
     for is_http2 in [false, true] {

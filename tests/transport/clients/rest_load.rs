@@ -74,7 +74,8 @@ async fn idle_http1_connections_lock_out_neither_rest_nor_grpc() {
 #[tokio::test]
 async fn closing_port_answers_the_request_in_flight() {
     let node = start_with_series().await;
-    let (mut connection, body) = (TcpStream::connect(&node.client_address).await.unwrap(), order(1).to_string());
+    let mut connection = TcpStream::connect(&node.client_address).await.unwrap();
+    let body = order(1).to_string();
     let head = "POST /v1/orders HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\nExpect: 100-continue";
     connection.write_all(format!("{head}\r\nContent-Length: {}\r\n\r\n", body.len()).as_bytes()).await.unwrap();
     connection.read_exact(&mut [0; b"HTTP/1.1 100 Continue\r\n\r\n".len()]).await.unwrap();

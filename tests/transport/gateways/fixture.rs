@@ -112,7 +112,8 @@ impl Shop {
     pub(super) async fn start(has_status_check: bool) -> Self {
         let mut node = start_with_series().await;
         place(&mut node, ORDER).await;
-        let (api, midtrans) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Arc::<Mutex<Midtrans>>::default());
+        let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let midtrans = Arc::<Mutex<Midtrans>>::default();
         let status = has_status_check.then(|| StatusClient::through_proxy(&api.local_addr().unwrap().to_string()));
         tokio::spawn(axum::serve(api, Router::new().fallback(answer).with_state(midtrans.clone())).into_future());
 
@@ -121,7 +122,8 @@ impl Shop {
         let start = Arc::new(Barrier::new(2));
         let port = Observed { node: node.node.clone(), level, racing, start, loses_leader, fails_reads };
         let handler = Handler::start_with_keys(port.clone(), KeyRing::new(key()), Arc::new(|error| panic!("{error}"))).unwrap();
-        let (listener, (stop, stopped)) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::channel(false));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (stop, stopped) = watch::channel(false);
         node.webhook_address = listener.local_addr().unwrap().to_string();
         let keys = (SharedSecrets::new(Arc::new(secrets()).into()), snap::PUBLIC_KEYS.to_owned());
         let settings = MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None };

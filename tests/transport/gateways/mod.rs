@@ -92,7 +92,8 @@ pub(crate) fn paid(order_id: &str, gross_amount: &str) -> String {
 }
 
 fn order(order_id: &str) -> PlaceOrderRequest {
-    let (account_id, series_code) = ("portal-1".to_owned(), "AAA".to_owned());
+    let account_id = "portal-1".to_owned();
+    let series_code = "AAA".to_owned();
     PlaceOrderRequest { order_id: order_id.to_owned(), account_id, series_code, quantity: 2 }
 }
 

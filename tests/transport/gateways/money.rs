@@ -22,7 +22,8 @@ const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c001";
 type Charges = Arc<Mutex<BTreeMap<String, Value>>>;
 
 async fn start(has_status_api: bool) -> (TestNode, Charges) {
-    let (listener, charges) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Charges::default());
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let charges = Charges::default();
     let midtrans_status = has_status_api.then(|| listener.local_addr().unwrap().to_string());
     let answer = async |State(charges): State<Charges>, uri: Uri| {
         Json(
@@ -248,7 +249,9 @@ async fn payment_recorded_under_its_id_in_a_report_is_the_notified_one() {
     for (order, id, notified) in
         [(ORDER, UUID, json!({"event": "ewallet.capture", "data": wallet})), (OTHER_ORDER, "57fb", account)]
     {
-        let (gateway, payment_id, order_id) = ("xendit".to_owned(), id.to_owned(), order.to_owned());
+        let gateway = "xendit".to_owned();
+        let payment_id = id.to_owned();
+        let order_id = order.to_owned();
         node.client
             .record_payment(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr: 20_000, ..Default::default() })
             .await

@@ -91,7 +91,9 @@ async fn only_the_refund_that_is_gone_is_undone() {
 #[tokio::test]
 async fn entries_of_a_clerk_are_not_overruled() {
     let mut shop = paid().await;
-    let (payment, kind, amount) = (name("midtrans", ORDER), ReversalKind::Chargeback, ReversedAmount::Whole);
+    let payment = name("midtrans", ORDER);
+    let kind = ReversalKind::Chargeback;
+    let amount = ReversedAmount::Whole;
     shop.enter(Command::ReversePayment { payment: payment.clone(), reference: reference("chargeback-7"), kind, amount }).await;
     assert_eq!(shop.notify(&status("settlement")).await, "200 reversed");
     assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 1));

@@ -124,7 +124,8 @@ async fn each_service_records_its_payment_and_answers_with_its_code() {
 #[tokio::test]
 async fn signature_covers_the_path_the_time_and_every_value() {
     let mut shop = Shop::start(false).await;
-    let (paid, address) = (charge("T1", "00"), shop.node.webhook_address.clone());
+    let paid = charge("T1", "00");
+    let address = shop.node.webhook_address.clone();
     let genuine = sign(DEBIT, &paid);
     for [signature, time] in [
         [&sign(QRIS, &paid), TIME],
@@ -187,7 +188,8 @@ async fn only_the_transaction_that_ends_is_reversed() {
 
 #[tokio::test]
 async fn refunds_count_once_in_any_order() {
-    let (first, failed) = (("k1", 10_000, "00"), ("k2", 5_000, "06"));
+    let first = ("k1", 10_000, "00");
+    let failed = ("k2", 5_000, "06");
     let mut bodies = [charge("T1", "00"), refunded(&[first, failed]), refunded(&[first, failed, ("k3", 10_000, "00")])];
     for _ in 0..bodies.len() {
         let mut shop = Shop::start(false).await;
@@ -233,7 +235,8 @@ async fn status_check_stops_a_payment_that_arrives_after_its_cancellation() {
 
 #[tokio::test]
 async fn refund_that_fails_is_undone_or_no_longer_held() {
-    let (pending, failed) = (refunded(&[("k1", 20_000, "03")]), refunded(&[("k1", 20_000, "06")]));
+    let pending = refunded(&[("k1", 20_000, "03")]);
+    let failed = refunded(&[("k1", 20_000, "06")]);
     for (is_cancelled, status) in [(false, "00"), (false, "04"), (true, "00")] {
         let mut shop = Shop::start(false).await;
         if is_cancelled {
@@ -258,7 +261,8 @@ async fn refund_that_fails_is_undone_or_no_longer_held() {
 
 #[tokio::test]
 async fn saved_notification_can_be_replayed() {
-    let (shop, paid) = (Shop::start(false).await, charge("T1", "00"));
+    let shop = Shop::start(false).await;
+    let paid = charge("T1", "00");
     let headers = json!({"X-SIGNATURE": sign(QRIS, &paid), "X-TIMESTAMP": TIME});
     let saved = json!({"gateway": "midtrans", "path": QRIS, "headers": headers, "body": paid.to_string()}).to_string();
     let (code, rows) = replay_lines(&shop.node, &[saved.clone(), saved]).await;

@@ -85,7 +85,8 @@ fn status(transaction_status: &str, status_code: &str) -> MockResponse {
 async fn start(says: MockResponse) -> (TestNode, Midtrans) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let (says, asked) = (Arc::new(Mutex::new(says)), Arc::default());
+    let says = Arc::new(Mutex::new(says));
+    let asked = Arc::default();
     let router = Router::new().fallback(answer).with_state((Arc::clone(&says), Arc::clone(&asked)));
     let served = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
     let mut node = start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status: Some(address) }).await;

@@ -38,7 +38,8 @@ async fn any_suffix_pays_the_order_once_and_is_not_stored() {
 async fn session_and_its_capture_are_one_payment_in_either_order() {
     let mut node = start_with_series().await;
     for nth in 0..2 {
-        let (order, id) = (format!("{}{nth}", &ORDER[..35]), format!("py-{nth}"));
+        let order = format!("{}{nth}", &ORDER[..35]);
+        let id = format!("py-{nth}");
         place(&mut node, &order).await;
         let mut events = [("payment.capture", "_Qm4-x_7TbK", "SUCCEEDED"), ("payment_session.completed", "", "COMPLETED")];
         events.rotate_left(nth);
@@ -80,7 +81,8 @@ async fn resplit_pending_notification_pays_nothing_and_needs_review() {
 async fn payment_recorded_by_hand_is_the_one_that_is_notified_later() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
-    let (gateway, payment_id) = ("midtrans".to_owned(), format!("{ORDER}_abc"));
+    let gateway = "midtrans".to_owned();
+    let payment_id = format!("{ORDER}_abc");
     let by_hand = RecordPaymentRequest {
         gateway,
         payment_id: payment_id.clone(),

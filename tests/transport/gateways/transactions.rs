@@ -131,7 +131,9 @@ async fn payment_recorded_without_its_transaction_is_not_doubled() {
 async fn transaction_that_hides_its_order_undoes_no_reversal() {
     let mut shop = Shop::start(true).await;
     shop.enter(by_hand(&[])).await;
-    let (payment, kind, amount) = (name("midtrans", ORDER), ReversalKind::Refund, ReversedAmount::Whole);
+    let payment = name("midtrans", ORDER);
+    let kind = ReversalKind::Refund;
+    let amount = ReversedAmount::Whole;
     shop.enter(Command::ReversePayment { payment, reference: reference("refund-all"), kind, amount }).await;
     shop.set(&transaction("DANA9", "settlement", json!({"order_id": "DANA9"})));
     assert_eq!(shop.notify(&settled("DANA9")).await, "200 reversed");
@@ -162,7 +164,8 @@ async fn possible_second_transaction_needs_review_without_the_status_check() {
     let mut shop = Shop::start(false).await;
     assert_eq!(shop.notify(&settled("T1")).await, "200 recorded");
     assert_eq!(shop.notify(&transaction("T2", "settlement", json!({"payment_type": "qris"}))).await, "200 reversed");
-    let (kind, amount) = (ReversalKind::Refund, ReversedAmount::Whole);
+    let kind = ReversalKind::Refund;
+    let amount = ReversedAmount::Whole;
     shop.enter(Command::ReversePayment { payment: name("midtrans", ORDER), reference: reference("denied"), kind, amount })
         .await;
     assert_eq!(shop.notify(&settled("T2")).await, "200 reversed");

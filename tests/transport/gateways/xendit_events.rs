@@ -102,7 +102,9 @@ async fn session_with_a_fee_issues_stamps_whichever_notification_comes_first() {
 
 #[tokio::test]
 async fn dispute_ends_the_same_in_any_order_and_form() {
-    let (kept, lost, due) = ([20_000, 0, 0, 0], [0, 0, 0, 20_000], [0, 20_000, 0, 0]);
+    let kept = [20_000, 0, 0, 0];
+    let lost = [0, 0, 0, 20_000];
+    let due = [0, 20_000, 0, 0];
     type Case = (&'static [(&'static str, &'static str)], [i64; 4]);
     let cases: [Case; 6] = [
         (&[("action_required", "200 recorded"), ("under_review", "200 replayed"), ("won", "200 recorded")], kept),
@@ -202,7 +204,8 @@ async fn payout_that_settled_a_refund_can_bounce() {
     ] {
         let mut shop = cancelled().await;
         assert_eq!(shop.notify(&transaction("T1", "settlement", json!({}))).await, "200 refund_due");
-        let (payment, amount) = (name("midtrans", ORDER), Rupiah::from_idr(20_000));
+        let payment = name("midtrans", ORDER);
+        let amount = Rupiah::from_idr(20_000);
         shop.enter(Command::SettleRefund { payment, amount, reference: reference("disb-1") }).await;
         assert_eq!(shop.xendit(&payout("payout.failed", "disb-0", "FAILED")).await, "200 recorded", "an earlier try");
         assert_eq!(shop.xendit(&payout("payout.reversed", "disb-2", "REVERSED")).await, "200 reversed");

@@ -48,9 +48,11 @@ impl<'a> Case<'a> {
         codes: &'a SerialCodes,
         shard: &'a Shard,
     ) -> Self {
-        let (groups, sightings) = (groups(&shard.ops), Vec::new());
+        let groups = groups(&shard.ops);
+        let sightings = Vec::new();
         let revocable = revocations(&shard.ops).into_iter().map(|(order, _)| order).collect();
-        let (mistakes, nothing) = (Mistakes::of(shard), ScanRecords::default());
+        let mistakes = Mistakes::of(shard);
+        let nothing = ScanRecords::default();
         let transfers = Transfers::of(shard, log_is_short);
         let mut case = Self {
             evidence,

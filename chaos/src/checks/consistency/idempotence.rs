@@ -185,7 +185,8 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
             finding.checked += 1;
             if !same_response(first, written) && !is_revised(case, op, first, written) {
                 finding.violated(&[first_op.id(), op.id()], Some(written.receipt.place.log_index), || {
-                    let (one, two) = (first.receipt.place, written.receipt.place);
+                    let one = first.receipt.place;
+                    let two = written.receipt.place;
                     format!("one notification took effect at {one} and again at {two}")
                 });
             }

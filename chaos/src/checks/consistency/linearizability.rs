@@ -94,7 +94,8 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                 }),
                 Some(Command { request, .. }) if *request != op.invoke.request => {
                     finding.violated(&[op.id()], Some(place.log_index), || {
-                        let (asked, there) = (describe::request(&op.invoke.request), describe::request(request));
+                        let asked = describe::request(&op.invoke.request);
+                        let there = describe::request(request);
                         format!("the response to \"{asked}\" names position {place}, which holds \"{there}\"")
                     });
                 }

@@ -278,7 +278,8 @@ fn step(mut state: State, call: &Call) -> Option<State> {
     match &call.op.invoke.request {
         Request::PlaceOrder { .. } => {
             if state.order.is_none() {
-                (state.order, state.body) = (Some(OrderState::AwaitingPayment), Some(call.number));
+                state.order = Some(OrderState::AwaitingPayment);
+                state.body = Some(call.number);
             }
             (state.body == Some(call.number)).then_some(state)
         }

@@ -12,7 +12,8 @@ type Floor = (u64, u32);
 /// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
 pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
-    let (mut of_run, mut of_sessions) = (linearizability::finding(), sessions::finding());
+    let mut of_run = linearizability::finding();
+    let mut of_sessions = sessions::finding();
     let (calls, answers) = sorted_by_time(&evidence.moments);
     let mut answers = answers.into_iter().peekable();
     let mut floor: Floor = (0, 0);

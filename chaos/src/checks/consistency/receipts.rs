@@ -53,7 +53,8 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
                 finding.doubt(1, "responses to receipts may be outside the exported log");
             } else {
                 finding.violated(&[op.id()], Some(place.log_index), || {
-                    let (asked, response) = (describe::request(&op.invoke.request), describe::outcome(outcome));
+                    let asked = describe::request(&op.invoke.request);
+                    let response = describe::outcome(outcome);
                     format!("no command in the log explains the response to \"{asked}\": {response}")
                 });
             }

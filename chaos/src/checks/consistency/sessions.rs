@@ -116,7 +116,8 @@ impl Observations<'_> {
     }
 
     fn see_call(&mut self, op: &Op, revocable: &Set<OrderId>) {
-        let (request, id) = (&op.invoke.request, op.id());
+        let request = &op.invoke.request;
+        let id = op.id();
         for answer in &op.answers {
             match &answer.outcome {
                 Outcome::Written(Written { receipt, answer })
@@ -333,8 +334,10 @@ mod tests {
         let violations = |amount_idr| {
             let mut shard = shard_with(vec![seen(1, ORDER, 8, OrderState::Issued)]);
             shard.listed = vec![Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) }];
-            let (payment, mut ledger) = (name("one"), ledger());
-            let (kind, amount) = (ReversalKind::Refund, ReversedAmount::Part(amount_idr));
+            let payment = name("one");
+            let mut ledger = ledger();
+            let kind = ReversalKind::Refund;
+            let amount = ReversedAmount::Part(amount_idr);
             let reverse = Request::ReversePayment { payment: payment.clone(), reference: "r".into(), kind, amount };
             for request in [reverse, Request::refund_step(&payment, RefundStep::FailTransfer("r".into()))] {
                 let reply = ledger.apply(at(10), 100, &LoggedCommand::Client(request.clone()));

@@ -102,7 +102,8 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         match known.min_by_key(|(known_ns, _)| *known_ns).map(took) {
             Some(took_ns) if took_ns <= bound_ns => {}
             Some(took_ns) => {
-                let (took_ms, bound_ms) = (took_ns / MS, bound_ns / MS);
+                let took_ms = took_ns / MS;
+                let bound_ms = bound_ns / MS;
                 let why = format!(
                     "the outcome became known {took_ms} ms after the latest of the heal, the call's end and the lookup; \
                      the bound is {bound_ms} ms"

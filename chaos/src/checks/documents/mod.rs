@@ -142,7 +142,8 @@ fn stray_seal(account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
 }
 
 fn wrong_outcome(attempt: &Attempt) -> Option<String> {
-    let (Response { status, reason, effect, .. }, refusal) = (&attempt.upload.response, &attempt.upload.refusal);
+    let Response { status, reason, effect, .. } = &attempt.upload.response;
+    let refusal = &attempt.upload.refusal;
     match attempt.ending() {
         Ending::Served if !refusal.is_empty() => Some(format!("was accepted, but must be refused with {refusal}")),
         Ending::Refused if refusal.is_empty() => Some(format!("was refused with {reason}, but must be accepted")),

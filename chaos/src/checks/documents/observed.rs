@@ -52,9 +52,11 @@ pub(super) struct Stamp {
 
 impl Attempt {
     fn of(mut upload: Upload, public_key: &[u8]) -> Self {
-        let (document, file) = (sha256(&upload.original), sha256(&upload.response.file));
+        let document = sha256(&upload.original);
+        let file = sha256(&upload.response.file);
         let flaw = if upload.response.ending() == Ending::Served { examine(&upload, file, public_key).err() } else { None };
-        (upload.original, upload.response.file) = (Vec::new(), Vec::new());
+        upload.original = Vec::new();
+        upload.response.file = Vec::new();
         Self { upload, document, file, flaw }
     }
 
@@ -119,7 +121,9 @@ impl Observed {
     fn add_scan(&mut self, scan: impl Iterator<Item = io::Result<Item>>, codes: &SerialCodes) -> io::Result<()> {
         let code = |series: &str, number| series_code(series).map(|series| codes.code(series, number)).unwrap_or_default();
         let place = |position: Option<_>| position.map(wire::place).unwrap_or_default();
-        let (mut orders, mut stampings, mut seals) = (Map::default(), Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut orders = Map::default();
+        let mut stampings = Vec::new();
+        let mut seals = BTreeMap::<_, Vec<_>>::new();
         for item in scan {
             match item? {
                 Item::Order(order) if order.account_id.contains(ACCOUNT_MARK) => {

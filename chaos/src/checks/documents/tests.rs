@@ -29,7 +29,8 @@ const PREVIEW: usize = 2;
 const REFUSED: usize = 3;
 
 fn key_pair() -> EcdsaKeyPair {
-    let (algorithm, random) = (&ECDSA_P256_SHA256_ASN1_SIGNING, SystemRandom::new());
+    let algorithm = &ECDSA_P256_SHA256_ASN1_SIGNING;
+    let random = SystemRandom::new();
     EcdsaKeyPair::from_pkcs8(algorithm, EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap().as_ref(), &random).unwrap()
 }
 
@@ -68,7 +69,8 @@ fn cms(key: &EcdsaKeyPair, message: &[u8]) -> Vec<u8> {
 fn signed(key: &EcdsaKeyPair, original: &str, label: &str) -> Vec<u8> {
     const HEX_DIGITS: usize = 600;
     let head = |range: &str| format!("{original}{label}{CODE_KEY}{})/ByteRange[{range:<30}]/Contents", code(100));
-    let (hole_at, tail) = (head("").len(), ">>%%EOF");
+    let hole_at = head("").len();
+    let tail = ">>%%EOF";
     let head = head(&format!("0 {hole_at} {} {}", hole_at + HEX_DIGITS + 2, tail.len()));
     format!("{head}<{:0<HEX_DIGITS$}>{tail}", hex(&cms(key, format!("{head}{tail}").as_bytes()))).into_bytes()
 }
@@ -86,13 +88,16 @@ fn problem(reason: &str, effect: &str) -> Response {
 }
 
 fn used(number: u64, original: &str, reference: &str) -> UsedStamp {
-    let (order_id, series_code, document_sha256) = (ORDER.into(), "A24".into(), sha256(original.as_bytes()).to_vec());
+    let order_id = ORDER.into();
+    let series_code = "A24".into();
+    let document_sha256 = sha256(original.as_bytes()).to_vec();
     let document_ref = reference.into();
     UsedStamp { order_id, series_code, number, code: code(number), document_sha256, document_ref, ..UsedStamp::default() }
 }
 
 fn fault(kind: &str) -> Window {
-    let (kind, healthy_ns) = (kind.into(), None);
+    let kind = kind.into();
+    let healthy_ns = None;
     Window { fault: 1, kind, injected_ns: 15, fired_ns: 15, healthy_ns, undone_ns: 50, on_leader: true, targets: 1 }
 }
 
@@ -132,7 +137,8 @@ impl Run {
             Upload { refusal: "NOT_A_PDF".into(), ..upload("junk", "", 1, problem("NOT_A_PDF", "none")) },
         ];
         let check = |(is_final, is_of_changed_copy): (bool, bool)| {
-            let (status, seal_matches) = (SerialStatus::Stamped.into(), !is_of_changed_copy);
+            let status = SerialStatus::Stamped.into();
+            let seal_matches = !is_of_changed_copy;
             let response = VerifySerialResponse { status, seal_matches, document_matches: seal_matches, ..Default::default() };
             Check { code: code(100), file_sha256: sha256(&file).to_vec(), is_of_changed_copy, is_final, response }
         };

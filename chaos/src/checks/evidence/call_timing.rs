@@ -83,7 +83,8 @@ pub enum Known {
 impl CallSummary {
     #[must_use]
     pub fn of(op: &Op) -> Self {
-        let (invoke, known) = (&op.invoke, op.known());
+        let invoke = &op.invoke;
+        let known = op.known();
         let (standing, index) = known.map_or((Known::Nothing, 0), |answer| Known::of(&answer.outcome));
         Self {
             invoked_ns: invoke.at_ns,

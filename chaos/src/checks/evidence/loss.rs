@@ -175,7 +175,8 @@ impl Loss {
     fn note_lost_read(&mut self, op: u64, answer: &ReadAnswer) {
         let held = |seen: &OrderSeen| {
             let serials = seen.serials.as_ref()?;
-            let (series, first) = (serials.series, serials.first_number);
+            let series = serials.series;
+            let first = serials.first_number;
             let end = first.saturating_add(serials.quantity.into());
             Some(LostSerials { series, first, end, order: seen.order, op, is_issue: false })
         };
@@ -202,7 +203,8 @@ impl Loss {
             }
             if call.is_write() {
                 // Like a replay, it shows only that an index exists.
-                (call.known, call.index) = (Known::Replayed, 0);
+                call.known = Known::Replayed;
+                call.index = 0;
             }
         }
     }

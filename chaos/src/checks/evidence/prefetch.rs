@@ -17,7 +17,8 @@ pub fn ahead<'scope, T: Send + 'scope>(
     let (sender, receiver) = sync_channel(WAITING_MAX);
     scope.spawn(move || {
         loop {
-            let (mut batch, mut room) = (Vec::with_capacity(batch_size), batch_size);
+            let mut batch = Vec::with_capacity(batch_size);
+            let mut room = batch_size;
             while room > 0
                 && let Some(item) = items.next()
             {

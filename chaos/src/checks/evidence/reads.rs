@@ -168,7 +168,8 @@ mod tests {
             buckets.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read });
         }
         let mut reads = buckets.finish().unwrap();
-        let (mut expected, mut held_max) = (0, 0);
+        let mut expected = 0;
+        let mut held_max = 0;
         while let Some(read) = reads.next_below(LAST_INDEX).unwrap() {
             assert_eq!(read.index, expected);
             expected += step;

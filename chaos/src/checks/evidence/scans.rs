@@ -107,7 +107,8 @@ fn keep<K: Eq + Hash, V>(there: &mut Map<K, V>, key: K, value: V, doubled: &mut 
 
 /// Returns each readable scan without its records, and an error message for each of the others.
 pub(super) fn heads(folder: &RunFolder, nodes: &[u16]) -> (BTreeMap<u16, Scan>, Vec<String>) {
-    let (mut scans, mut gaps) = (BTreeMap::<u16, Scan>::new(), Vec::new());
+    let mut scans = BTreeMap::<u16, Scan>::new();
+    let mut gaps = Vec::new();
     for node in nodes {
         match head(folder, *node) {
             Ok(mut scan) => {

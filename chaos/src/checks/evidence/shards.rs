@@ -123,7 +123,8 @@ impl Shards {
     /// # Errors
     /// A file cannot be read.
     pub fn read(&self, group: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
-        let (numbers, next) = (self.shards_in(group), self.shards_in(group + CONCURRENT_GROUPS));
+        let numbers = self.shards_in(group);
+        let next = self.shards_in(group + CONCURRENT_GROUPS);
         let pieces = self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
         let scanned = self.scanned.load(&numbers)?;
         self.pieces.iter().for_each(|part| part.announce(&next));
@@ -302,7 +303,8 @@ mod tests {
     /// number is the node's.
     fn shards(scratch: &Scratch) -> Shards {
         let count = COUNT.into();
-        let (mut pieces, mut scanned) = (Sorter::create(scratch, count).unwrap(), Sorter::create(scratch, count).unwrap());
+        let mut pieces = Sorter::create(scratch, count).unwrap();
+        let mut scanned = Sorter::create(scratch, count).unwrap();
         for shard in (0..COUNT).rev() {
             let place = Place::default();
             pieces.put(shard.into(), &Piece::Expired([shard; 16], Expiry { place, window_ms: 0 }));

@@ -94,10 +94,12 @@ impl Unsorted {
         let mut bounds = vec![0; buckets + 1];
         self.values.iter().for_each(|(bucket, bytes)| bounds[*bucket as usize + 1] += bytes);
         (0..buckets).for_each(|bucket| bounds[bucket + 1] += bounds[bucket]);
-        let (mut ends, mut rest) = (bounds.clone(), self.bytes.as_slice());
+        let mut ends = bounds.clone();
+        let mut rest = self.bytes.as_slice();
         run.resize(rest.len(), 0);
         for (bucket, bytes) in self.values.drain(..) {
-            let (end, value) = (&mut ends[bucket as usize], rest.split_off(..bytes as usize).expect("it was put"));
+            let end = &mut ends[bucket as usize];
+            let value = rest.split_off(..bytes as usize).expect("it was put");
             run[*end as usize..][..value.len()].copy_from_slice(value);
             *end += bytes;
         }
@@ -123,9 +125,12 @@ impl<T: Coded + 'static> Sorter<T> {
     }
 
     fn into_file(file: File, buckets: usize) -> Self {
-        let ((full, to_write), (give_back, emptied)) = (sync_channel::<Unsorted>(0), sync_channel(1));
+        let (full, to_write) = sync_channel::<Unsorted>(0);
+        let (give_back, emptied) = sync_channel(1);
         let writer = std::thread::spawn(move || {
-            let (mut runs, mut run, mut at_byte) = (Vec::new(), Vec::with_capacity(RUN_CAPACITY), 0);
+            let mut runs = Vec::new();
+            let mut run = Vec::with_capacity(RUN_CAPACITY);
+            let mut at_byte = 0;
             for mut unsorted in to_write {
                 runs.push(Run { at_byte, bounds: unsorted.sort_into(&mut run, buckets) });
                 let _reused_or_dropped = give_back.try_send(unsorted);

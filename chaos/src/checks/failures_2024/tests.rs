@@ -202,7 +202,8 @@ fn orders_and_payments_both_continue_during_an_outage() {
         for (fault, (stage, at_ms)) in
             (0..faults).flat_map(|fault| [(fault, (Injected, 90)), (fault, (Effective, 91)), (fault, (Healed, 150))])
         {
-            let (kind, role) = (FaultKind::SlowLeader.name().into(), NodeRole::Leader);
+            let kind = FaultKind::SlowLeader.name().into();
+            let role = NodeRole::Leader;
             evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
         }
         evidence.facts.bounds.first_success_ms = 10;
@@ -231,7 +232,8 @@ fn failures_include_the_findings_of_their_invariants() {
     let evidence = Evidence { moments: summaries, ..an_outage() };
     let found = |id: &str, checked, violations| {
         let mut finding = Finding::new(id, "");
-        (finding.checked, finding.violations) = (checked, violations);
+        finding.checked = checked;
+        finding.violations = violations;
         finding
     };
     let findings = [found("V1", 70, 7), found("V12", 20, 2), found("V14", 30, 3)];
@@ -309,7 +311,8 @@ fn adjacent_faults_do_not_excuse_an_outage() {
     evidence.facts.bounds.first_success_ms = 10;
     for (fault, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
         for (stage, at_ms) in [(Injected, from_ms), (Effective, from_ms), (Healed, to_ms)] {
-            let (kind, role) = (FaultKind::SlowLeader.name().into(), NodeRole::Leader);
+            let kind = FaultKind::SlowLeader.name().into();
+            let role = NodeRole::Leader;
             evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
         }
     }

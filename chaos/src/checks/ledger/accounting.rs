@@ -51,7 +51,8 @@ fn finding() -> Finding {
 /// Sums the serials of the shard's orders, and checks that they match each order's state.
 #[must_use]
 pub fn accounts(case: &Case) -> (Accounts, Finding) {
-    let (mut accounts, mut finding) = (Accounts::default(), finding());
+    let mut accounts = Accounts::default();
+    let mut finding = finding();
     for (node, scan, records) in case.scans() {
         held_by_orders(node, scan.header.applied_index, records, &mut accounts, &mut finding);
     }
@@ -110,7 +111,8 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
 fn apply_recovery(node: u16, index: u64, series: &Series, held: &mut SerialCounts, finding: &mut Finding) {
     let is_in_gap = |number: u64| series.gaps.iter().any(|gap| (gap.first_number..gap.end_number).contains(&number));
     let is_restored = |(first, quantity): &mut (u64, u32)| (*first..first.saturating_add((*quantity).into())).all(is_in_gap);
-    let (mut restored, mut replacements) = (0, 0);
+    let mut restored = 0;
+    let mut replacements = 0;
     // A ledger without these counts has had no recovery, and every serial must be in turn.
     if series.restored > 0 {
         restored = held.allocated.extract_if(.., is_restored).map(|(_, quantity)| u64::from(quantity)).sum();
@@ -123,7 +125,8 @@ fn apply_recovery(node: u16, index: u64, series: &Series, held: &mut SerialCount
     let kept = (series.restored, series.replacements);
     if kept != (restored, replacements) {
         finding.violated(&[], Some(index), || {
-            let (code, sums) = (&series.series_code, (restored, replacements));
+            let code = &series.series_code;
+            let sums = (restored, replacements);
             format!("node {node}: series {code} counts (restored, replacements) {kept:?}, but its records sum to {sums:?}")
         });
     }

@@ -63,7 +63,8 @@ fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
             let late_ms = overdue_ms(case, scan, scan_ns, order).min(well_ms);
             if late_ms > limits::EXPIRED_WITHIN_MS {
                 finding.violated(&[], Some(order.placed.log_index), || {
-                    let (order, count) = (order_text(order.order), order.quantity);
+                    let count = order.quantity;
+let order = order_text(order.order);
                     format!(
                         "node {node}: unpaid order {order} still reserves {count} stamps {late_ms} ms after its window ended"
                     )
@@ -155,7 +156,8 @@ mod tests {
     #[test]
     fn no_order_is_long_overdue_at_the_end() {
         const LATE_MS: u64 = limits::EXPIRED_WITHIN_MS;
-        let (placed_ms, window_ms) = (1_000, 60_000);
+        let placed_ms = 1_000;
+        let window_ms = 60_000;
         let over_ms = placed_ms + window_ms;
         let waits = |times, ledger_time_ms| waiting(OrderState::AwaitingPayment, times, ledger_time_ms, 9);
         assert_eq!(waits([2_000, over_ms + LATE_MS], 0), 0);

@@ -225,7 +225,8 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 #[must_use]
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
-    let (outcomes, applied) = (case.lot.map(), case.lot.map());
+    let outcomes = case.lot.map();
+    let applied = case.lot.map();
     let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
     let mut seen =
         Observations { outcomes, applied, with_surplus, ..Observations::new(&case.mistakes, &case.transfers, &case.revocable) };

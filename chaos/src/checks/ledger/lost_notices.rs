@@ -39,7 +39,8 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
                 continue;
             }
             if has_had_its_chance {
-                let (id, amount_idr) = (&lost.payment.payment_id, lost.amount_idr);
+                let id = &lost.payment.payment_id;
+                let amount_idr = lost.amount_idr;
                 finding.violated(&[], Some(last_index), || {
                     format!(
                         "node {node}: payment {id} of {amount_idr} was charged, but its buyer has neither stamps nor a refund"

@@ -44,7 +44,8 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
         let ops = || accepted().map(|(_, op)| op).collect::<Vec<u64>>();
         for (node, scan, records) in case.scans() {
             finding.checked += 1;
-            let (id, index) = (&name.payment_id, Some(scan.header.applied_index));
+            let id = &name.payment_id;
+            let index = Some(scan.header.applied_index);
             match records.payments.get(*name) {
                 Some(seen) if (seen.order, seen.amount_idr) == (charge.order, charge.amount_idr) => {}
                 Some(seen) => finding.violated(&ops(), index, || {

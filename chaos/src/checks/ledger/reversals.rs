@@ -104,7 +104,9 @@ fn revised_refund_fault(payment: &PaymentSeen, refund: &RefundSeen, by_hand_idr:
 }
 
 fn loss_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {
-    let (given_idr, amount_idr, lost_idr) = (given_idr(records, payment), payment.amount_idr, payment.lost_idr);
+    let given_idr = given_idr(records, payment);
+    let amount_idr = payment.amount_idr;
+    let lost_idr = payment.lost_idr;
     (given_idr.wrapping_sub(amount_idr).max(0) != lost_idr)
         .then(|| format!("its buyer paid {amount_idr} and has {given_idr} in stamps and money, but the loss is {lost_idr}"))
 }

@@ -34,7 +34,8 @@ impl From<&LostSerials> for Claim {
 impl Claim {
     /// Returns `None` if the sale's order id or series code is malformed.
     pub(super) fn of_spare_sale(sale: &SpareSale) -> Option<Self> {
-        let (series, order) = (series_code(&sale.series)?, order_id(&sale.order)?);
+        let series = series_code(&sale.series)?;
+        let order = order_id(&sale.order)?;
         // Like a scan, it is no call of the history.
         Some(Self { series, first: sale.first_number, end: sale.end_number, order, op: IN_A_SCAN })
     }
@@ -81,8 +82,10 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
             Some(other) if other.series == claim.series && claim.first < other.end => {
                 if other.order != claim.order {
                     finding.violated(&op_ids([other.op, claim.op]), None, || {
-                        let (one, two) = (order_text(other.order), order_text(claim.order));
-                        let (series, number) = (series_text(claim.series), claim.first);
+                        let one = order_text(other.order);
+                        let two = order_text(claim.order);
+                        let series = series_text(claim.series);
+                        let number = claim.first;
                         format!("serial {series}/{number} was reported both for order {one} and for order {two}")
                     });
                 }
@@ -176,7 +179,8 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
     for binding in bindings(case) {
         finding.checked += 1;
         let first = *by_stamp.entry(binding.stamp).or_insert(binding);
-        let (series, number) = (series_text(binding.stamp.0), binding.stamp.1);
+        let series = series_text(binding.stamp.0);
+        let number = binding.stamp.1;
         if first.document != binding.document {
             finding.violated(&op_ids([first.op, binding.op]), None, || {
                 format!("serial {series}/{number} was reported on two documents")
@@ -423,7 +427,8 @@ mod tests {
 
     #[test]
     fn codes_may_be_omitted_beyond_the_batch_budget_but_never_wrong() {
-        let (none, wrong) = (CodesSeen::default(), CodesSeen { fold: !genuine().fold, ..genuine() });
+        let none = CodesSeen::default();
+        let wrong = CodesSeen { fold: !genuine().fold, ..genuine() };
         assert_eq!(phantoms(&opened(3), placed_and_issued(none)), (1, 0));
         let mut no_room = opened(3);
         no_room.beyond_the_codes.insert(7);

@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn each_wrong_alert_is_a_missed_objective() {
-        let (down, other) = (("Down", 2e3, Some(3e3)), ("Other", 2e3, Some(3e3)));
+        let down = ("Down", 2e3, Some(3e3));
+        let other = ("Other", 2e3, Some(3e3));
         assert_eq!(check("Lag", &[down, other], 0.0).violations, 0);
         assert_eq!(check("*", &[down], 0.0).violations, 0);
         for (quiet, spans, expected) in [

@@ -28,8 +28,10 @@ pub struct BulkIssues {
 impl BulkIssues {
     pub(crate) fn of(case: &Case) -> Self {
         let Some(bulk) = &case.evidence.facts.bulk else { return Self::default() };
-        let (mut orders, mut stamped) = (Set::<OrderId>::default(), Set::<u64>::default());
-        let (mut stamps, mut last_ns) = (0, 0);
+        let mut orders = Set::<OrderId>::default();
+        let mut stamped = Set::<u64>::default();
+        let mut stamps = 0;
+        let mut last_ns = 0;
         for op in &case.lot.ops {
             let Some(known) = op.known() else { continue };
             let Outcome::Written(Written { answer, .. }) = &known.outcome else { continue };

@@ -161,7 +161,8 @@ impl<'a> Impact<'a> {
         let led = &self.led[self.led.partition_point(|(at_ns, _)| *at_ns < fired_ns)..];
         let led_ns = led.iter().find(|(_, seen)| *seen > term).map(|(at_ns, _)| *at_ns);
         let in_time = |at_ns: &u64| *at_ns < until_ns;
-        let (broken_ns, led_ns) = (broken_ns.filter(in_time), led_ns.filter(in_time));
+        let broken_ns = broken_ns.filter(in_time);
+        let led_ns = led_ns.filter(in_time);
         times.detected_after_ms = broken_ns.into_iter().chain(led_ns).min().map(after);
         times.new_leader_after_ms = led_ns.map(after);
         let Some(healthy_ns) = healthy_ns else { return };
@@ -225,7 +226,8 @@ mod tests {
 
     /// A write with its send and response times in milliseconds.
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {
-        let (at_ns, request) = (sent_ms * MS, Request::CancelOrder { order: [0; 16] });
+        let at_ns = sent_ms * MS;
+        let request = Request::CancelOrder { order: [0; 16] };
         let purpose = Purpose::Traffic;
         let invoke = Invoke {
             op: OpId(sent_ms),

@@ -42,7 +42,8 @@ fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
 /// `bounds.first_success`. Deliberate duplicates prove nothing, nor does a batched order, which may
 /// be admitted together with a payment.
 fn check_calls(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: RequestKind, finding: &mut Finding) {
-    let (bound_ms, is_order) = (evidence.facts.bounds.first_success_ms, asked == RequestKind::NewOrder);
+    let bound_ms = evidence.facts.bounds.first_success_ms;
+    let is_order = asked == RequestKind::NewOrder;
     let counts = |call: &&CallSummary| {
         call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && !(is_order && call.in_batch)
     };

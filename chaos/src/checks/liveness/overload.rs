@@ -61,7 +61,8 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     evidence.facts.bounds.goodput_share?;
     let surge = surge(evidence)?;
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
-    let (warm_up_ns, surge) = (surge.start.saturating_sub(arrivals.start), counted(&surge));
+    let warm_up_ns = surge.start.saturating_sub(arrivals.start);
+    let surge = counted(&surge);
     let of = |asked, at_ns: fn(&CallSummary) -> u64, counts: fn(&CallSummary) -> bool| {
         let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
         let mut times: Vec<u64> = calls.map(at_ns).collect();

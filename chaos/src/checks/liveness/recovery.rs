@@ -35,7 +35,8 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     let windows = windows(evidence);
     let arrivals_end_ns = arrivals_end(evidence);
     let quick_ns = normal_latency_ns(evidence, writes);
-    let (mut recovering, mut latencies) = (Vec::new(), 0);
+    let mut recovering = Vec::new();
+    let mut latencies = 0;
     for (at, window) in windows.iter().enumerate() {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
         let Some(healthy_ns) = window.healthy_ns else {
@@ -53,7 +54,8 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         {
             latencies += 1;
             if !is_quick {
-                let (quick_ms, bound_ms) = (quick_ns / MS, bounds.p99_recovery_ms);
+                let quick_ms = quick_ns / MS;
+                let bound_ms = bounds.p99_recovery_ms;
                 let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
                 record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
             }
@@ -67,7 +69,8 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         finding.unmeasured("no fault left enough time or enough writes to test the scenario's bounds.p99_back");
     }
     for (fault, pause) in write_stalls::find_stalls(evidence, writes, &windows, recovering) {
-        let (pause_ms, bound_ms) = ((pause.end - pause.start) / MS, bounds.first_success_ms);
+        let pause_ms = (pause.end - pause.start) / MS;
+        let bound_ms = bounds.first_success_ms;
         let why = format!("no write succeeded for {pause_ms} ms although a majority was healthy; the bound is {bound_ms} ms");
         record_miss(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
     }

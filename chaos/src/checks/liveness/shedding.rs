@@ -61,8 +61,10 @@ const fn outranks_new_orders(call: &CallSummary) -> bool {
 
 /// Checks one call that was shed or timed out.
 fn check_rejected_call(call: &CallSummary, orders: &AdmittedOrders, is_overload: bool, finding: &mut Finding) {
-    let (id, node) = (u64::from(call.op), call.node);
-    let (is_shed, is_payment) = (call.known == Known::Shed, call.asked == RequestKind::Payment);
+    let id = u64::from(call.op);
+    let node = call.node;
+    let is_shed = call.known == Known::Shed;
+    let is_payment = call.asked == RequestKind::Payment;
     let (order, when) = match is_shed {
         true => (orders.before(call), "was sent just before it"),
         false => (orders.meanwhile(call), "was sent after it"),
@@ -124,7 +126,9 @@ impl<'a> AdmittedOrders<'a> {
 
     /// The last order that was sent to the same node after the payment and completed before it.
     fn meanwhile(&self, payment: &CallSummary) -> Option<&'a CallSummary> {
-        let (node, from, until) = (payment.node, payment.invoked_ns, payment.ended_ns);
+        let node = payment.node;
+        let from = payment.invoked_ns;
+        let until = payment.ended_ns;
         let at = self.0.partition_point(|order| (order.node, order.invoked_ns) < (node, from));
         let meanwhile = self.0[at..].iter().take_while(|order| order.node == node && order.invoked_ns <= until);
         meanwhile.copied().filter(|order| order.ended_ns <= until).last()
@@ -215,7 +219,8 @@ mod tests {
     fn under_overload_no_payment_is_shed_or_overtaken() {
         assert_eq!(found(shed(), &[], true), [[1]]);
         let late = call(1, 2, RequestKind::Payment, (1_000, 6_000), Known::NotInTime);
-        let (before, later) = (order(2, (999, 1_900), Known::Executed), order(2, (2_000, 3_000), Known::Executed));
+        let before = order(2, (999, 1_900), Known::Executed);
+        let later = order(2, (2_000, 3_000), Known::Executed);
         assert_eq!(found(late, &[before, later], true), [[1, 7]]);
         assert_eq!(found(late, &[before], true), Vec::<Vec<u64>>::new(), "everyone waited");
         assert_eq!(found(late, &[later], false), Vec::<Vec<u64>>::new(), "a disk may have stalled");

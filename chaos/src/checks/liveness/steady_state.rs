@@ -59,7 +59,8 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
 
 fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range<u64>), what: &str, finding: &mut Finding) {
     if before.asked < ASKED_MIN || after.asked < ASKED_MIN {
-        let (then, now) = (before.asked, after.asked);
+        let then = before.asked;
+        let now = after.asked;
         finding.unmeasured(format!(
             "too few {what} to compare: {then} before the first fault and {now} once the last had settled"
         ));
@@ -69,7 +70,8 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     if after.share() >= SERVED_AGAIN * before.share() {
         return;
     }
-    let (now, then) = (after.share() * 100.0, before.share() * 100.0);
+    let now = after.share() * 100.0;
+    let then = before.share() * 100.0;
     let why =
         format!("{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % before the first");
     finding.missed_unless(harness_lag::lag_excuse(evidence, window), &after.late, why);

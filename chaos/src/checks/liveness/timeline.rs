@@ -132,7 +132,8 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                 });
                 // A fault has fired once it has hit all its targets, because the last ones may cost
                 // the majority.
-                (window.injected_ns, window.fired_ns) = (event.at_ns, event.at_ns);
+                window.injected_ns = event.at_ns;
+                window.fired_ns = event.at_ns;
                 window.on_leader |= event.role == NodeRole::Leader;
                 window.targets += usize::from(hit.insert((event.fault, event.node)));
             }

@@ -191,7 +191,8 @@ impl<'a> EventCheck<'a> {
             finding.violated(&[], Some(log_index(unread)), || format!("the feed of {portal} ends before {}", describe(unread)));
         }
         for (at, event) in events.iter().enumerate() {
-            let (known, index) = ((portal.as_str(), at), log_index(event));
+            let known = (portal.as_str(), at);
+            let index = log_index(event);
             finding.checked += 1;
             if self.accepted_at_ms.contains_key(&known) {
                 continue;

@@ -19,7 +19,8 @@ const OFFERED_SHARE_MIN: f64 = 0.8;
 /// Returns `None` if the run has no flood, or lacks one of its phases.
 pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodResult> {
     let term = |name| evidence.facts.required_portals.get(name).copied();
-    let (portals, wanted_multiple) = (u32::try_from(term(PORTALS)?).ok()?.max(1), term(FLOOD_MULTIPLE)?);
+    let portals = u32::try_from(term(PORTALS)?).ok()?.max(1);
+    let wanted_multiple = term(FLOOD_MULTIPLE)?;
     let wanted_share = float(term(KEPT_PPM)?) / f64::from(Share::WHOLE);
     let Some((from_ns, until_ns)) = evidence.phase_start(Phase::Faults).zip(evidence.phase_start(Phase::Heal)) else {
         finding.unmeasured("the history does not record all phases of the run");
@@ -27,7 +28,10 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
     };
     let time = from_ns..until_ns;
     let per_s = |count: u64| tenths(float(count) * 1e9 / float(until_ns.saturating_sub(from_ns).max(1)));
-    let (mut flooded, mut decided, mut shed, mut others) = (0, 0, 0, vec![(0, 0); portals as usize]);
+    let mut flooded = 0;
+    let mut decided = 0;
+    let mut shed = 0;
+    let mut others = vec![(0, 0); portals as usize];
     let is_order = |call: &&CallSummary| call.asked == RequestKind::NewOrder && time.contains(&call.intended_ns);
     for call in evidence.moments.iter().filter(is_order) {
         decided += u64::from(call.is_written() || call.known == Known::RefusedThere);
@@ -37,7 +41,8 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
             flooded += 1;
         } else if call.purpose == Purpose::Traffic {
             let (offered, served) = &mut others[portal_index(call.session, portals) as usize];
-            (*offered, *served) = (*offered + 1, *served + u64::from(call.ended == OutcomeKind::Written));
+            *offered = *offered + 1;
+            *served = *served + u64::from(call.ended == OutcomeKind::Written);
         }
     }
     let multiple = tenths(float(flooded) / float(decided.max(1)));

@@ -41,7 +41,8 @@ struct Expected {
 
 impl Expected {
     fn of(entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>, seen: &[Seen]) -> io::Result<Self> {
-        let (mut expected, mut ledger) = (Self::default(), Ledger::default());
+        let mut expected = Self::default();
+        let mut ledger = Ledger::default();
         let named = seen.iter().filter_map(|seen| match seen {
             Seen::QuotaList(list) => Some(list.mark?.read_index),
             Seen::Secret(secret) => Some(secret.log_index),
@@ -77,7 +78,8 @@ impl Expected {
 /// Adds V32 to the `findings`, and completes V33. Does nothing unless the scenario has portals.
 pub(crate) fn check_portals(folder: &RunFolder, evidence: &Evidence, findings: &mut Vec<Finding>) -> Option<PortalResults> {
     let required = Some(&evidence.facts.required_portals).filter(|required| !required.is_empty())?;
-    let (mut of_events, mut of_shares) = (Finding::of(Invariant::PortalEvents), Finding::of(Invariant::PortalShares));
+    let mut of_events = Finding::of(Invariant::PortalEvents);
+    let mut of_shares = Finding::of(Invariant::PortalShares);
     findings
         .extract_if(.., |finding| finding.id == Invariant::PortalShares.id())
         .for_each(|of_orders| of_shares.merge(of_orders));

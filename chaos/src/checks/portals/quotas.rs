@@ -33,7 +33,8 @@ pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
 
 /// The operator's calls are sequential, so each takes effect after the previous one.
 pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Finding) {
-    let (mut after, mut next) = (0, 0);
+    let mut after = 0;
+    let mut next = 0;
     for seen in seen {
         match seen {
             Seen::QuotaSet(set) => {
@@ -72,7 +73,8 @@ fn check_list(list: &ListQuotasResponse, after: u64, expected: &Expected, findin
         Some((_, due)) => match list.portals.iter().find(|listed| !due.portals.contains(listed)) {
             Some(listed) => {
                 let unpaid = due.portals.iter().find(|it| it.portal == listed.portal).map_or(0, |it| it.unpaid_stamps);
-                let (portal, shown) = (&listed.portal, listed.unpaid_stamps);
+                let portal = &listed.portal;
+                let shown = listed.unpaid_stamps;
                 format!("the listed quota of {portal} is wrong: it shows {shown} unpaid stamps, and the log gives {unpaid}")
             }
             None => "a list of quotas lacks a portal, is out of order or has the wrong default".to_owned(),

@@ -48,7 +48,8 @@ impl PortalResults {
     /// The lines of the summary and the report, each with its label.
     pub(crate) fn lines(&self) -> Vec<(&'static str, String)> {
         let count = |name| grouped(self.count(name));
-        let (of_portals, of_accounts) = (count(PORTAL_QUOTA_EXCEEDED), count(ACCOUNT_QUOTA_EXCEEDED));
+        let of_portals = count(PORTAL_QUOTA_EXCEEDED);
+        let of_accounts = count(ACCOUNT_QUOTA_EXCEEDED);
         let mut lines =
             vec![("quotas", format!("refused {of_portals} orders for a portal's limit, {of_accounts} for an account's"))];
         if let Some(FloodResult { offered_per_s, capacity_per_s, multiple, others }) = &self.flood {

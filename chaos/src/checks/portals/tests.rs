@@ -28,9 +28,13 @@ fn quota(version: u32) -> SetQuotaRequest {
 fn expected(seen: &[Seen]) -> Expected {
     let place =
         |order, account: &str| Request::PlaceOrder { order: [order; 16], account: account.into(), series: SERIES, quantity: 1 };
-    let (payment, order, client) = (name("one"), [1; 16], LoggedCommand::Client);
+    let payment = name("one");
+    let order = [1; 16];
+    let client = LoggedCommand::Client;
     let set = |version| LoggedCommand::SetQuota(Box::new(quota(version)));
-    let (capacity, face_value_idr, payment_window_ms) = (9, 10_000, 50_000);
+    let capacity = 9;
+    let face_value_idr = 10_000;
+    let payment_window_ms = 50_000;
     let log = [
         vec![client(Request::OpenSeries { series: SERIES, first_number: 1, capacity, face_value_idr, payment_window_ms })],
         vec![set(1)],
@@ -223,7 +227,8 @@ fn calls_about_quotas_agree_with_the_log() {
             account_stamps_max: None,
             unpaid_stamps: *unpaid_stamps,
         };
-        let (mark, portals) = (Some(ReadMark { read_index, ledger_time_ms: 0 }), unpaid.iter().map(listed).collect());
+        let mark = Some(ReadMark { read_index, ledger_time_ms: 0 });
+        let portals = unpaid.iter().map(listed).collect();
         Seen::QuotaList(ListQuotasResponse { mark, default_terms: quota(1).terms, portals, incomplete: false })
     };
     let with = |at: usize, other: Seen| {
@@ -259,7 +264,8 @@ fn wrong_refusal_and_admitted_excess_are_named() {
         evidence.log.sets_quotas = true;
         texts(fixtures::with_case(&evidence, &shard, |case| orders_obey_quotas(case).unwrap()))
     };
-    let (of_account, of_portal) = (Some(ACCOUNT_QUOTA_EXCEEDED), Some(PORTAL_QUOTA_EXCEEDED));
+    let of_account = Some(ACCOUNT_QUOTA_EXCEEDED);
+    let of_portal = Some(PORTAL_QUOTA_EXCEEDED);
     assert_eq!([check(None, None), check(of_portal, of_portal), check(None, Some("STOCK_EXHAUSTED"))].concat(), [""; 0]);
     assert_only(&check(of_portal, None), "was accepted, but must be refused with PORTAL_QUOTA_EXCEEDED");
     assert_only(&check(None, of_portal), "was refused with PORTAL_QUOTA_EXCEEDED, but must be accepted");
@@ -284,7 +290,8 @@ fn flooded(lost: u32, shed_of_flood: u32) -> (Finding, PortalResults) {
         in_batch,
         through_rest: false,
     };
-    let (served, shed) = ((OutcomeKind::Written, Known::Executed), (OutcomeKind::NotDone, Known::Shed));
+    let served = (OutcomeKind::Written, Known::Executed);
+    let shed = (OutcomeKind::NotDone, Known::Shed);
     let buyers = (0..20).map(|buyer| order(buyer, false, if buyer % 2 == 1 && buyer / 2 < lost { shed } else { served }));
     let calls = buyers.chain((0..shed_of_flood).map(|_| order(0, true, shed))).collect();
     let mut evidence =

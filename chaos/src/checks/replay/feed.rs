@@ -95,16 +95,20 @@ mod tests {
     fn replay(pages: Vec<FeedPage>) -> (Vec<EventSeen>, u64) {
         // The second payment was acknowledged before any page was asked for.
         let shown = [(5, 0)].into_iter().collect();
-        let (series, mut check, mut ledger, mut events) =
-            (*b"A24", FeedCheck::new(pages, &shown), Ledger::default(), Vec::new());
+        let series = *b"A24";
+        let mut check = FeedCheck::new(pages, &shown);
+        let mut ledger = Ledger::default();
+        let mut events = Vec::new();
         let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10, payment_window_ms: 50 };
         let sales = [10, 20, 30].into_iter().flat_map(|nth: u8| {
-            let (order, payment) = ([nth; 16], PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() });
+            let order = [nth; 16];
+            let payment = PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() };
             let pay = Request::RecordPayment { payment, order, amount_idr: 10, details: None };
             [(nth, Request::PlaceOrder { order, account: "a".into(), series, quantity: 1 }), (nth, pay)]
         });
         for (log_index, (at_ms, request)) in (1..).zip([(0, open)].into_iter().chain(sales)) {
-            let (place, command) = (Place { log_index, offset: 0 }, LoggedCommand::Client(request));
+            let place = Place { log_index, offset: 0 };
+            let command = LoggedCommand::Client(request);
             let reply = ledger.apply(place, at_ms.into(), &command);
             check.command(&ledger, place, &command, &reply);
             events.extend(ledger.portal_events(place, &command, &reply).iter().filter_map(wire::accounts::event));

@@ -170,8 +170,8 @@ impl Replay {
             replay.restore_commands.extend(of_restore.map(|command| (log_index, command.clone())));
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
-            let (term, executed) =
-                (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed));
+            let term = entry.term;
+            let executed = execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed);
             let expired = expired(&ledger, log_index, &executed);
             present.entry(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -208,10 +208,12 @@ impl Replay {
         reads: &mut Reads,
         codes: &SerialCodes,
     ) -> io::Result<()> {
-        let (log, is_whole) = (&evidence.log, !log_is_short(evidence));
+        let log = &evidence.log;
+        let is_whole = !log_is_short(evidence);
         while let Some(mut read) = reads.next_of_all()? {
             if read.index == AT_THE_END && is_whole {
-                (read.index, read.read.ledger_time_ms) = (log.last_index(), ledger.now_ms);
+                read.index = log.last_index();
+                read.read.ledger_time_ms = ledger.now_ms;
             }
             if read.index > log.last_index() {
                 self.reads_beyond += 1;

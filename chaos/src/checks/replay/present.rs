@@ -144,10 +144,13 @@ mod tests {
 
     /// An order is placed at index 2, repeated at 3 and paid at 4.
     fn faults(seen: PresentState) -> Vec<String> {
-        let (capacity, face_value_idr, payment_window_ms) = (9, 10_000, 1_000);
+        let capacity = 9;
+        let face_value_idr = 10_000;
+        let payment_window_ms = 1_000;
         let open = Request::OpenSeries { series: SERIES, first_number: 1, capacity, face_value_idr, payment_window_ms };
         let pay = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: AMOUNT_IDR, details: None };
-        let (mut ledger, mut check) = (Ledger::default(), PresentCheck::new(vec![(at(2), seen)]));
+        let mut ledger = Ledger::default();
+        let mut check = PresentCheck::new(vec![(at(2), seen)]);
         for (log_index, request) in (1..).zip([open, place(3), place(3), pay]) {
             let executed = execute(&mut ledger, log_index, 0, vec![LoggedCommand::Client(request)], &mut Default::default());
             check.entry(&ledger, log_index, &executed);

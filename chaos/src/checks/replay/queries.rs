@@ -70,7 +70,8 @@ fn page_mismatch<Expected, Seen>(
     (page_size, next_page_token): (u32, &Text),
     mismatch: impl Fn(&Expected, &Seen) -> Option<String>,
 ) -> Option<String> {
-    let (shown, left) = (page.len(), remaining.len());
+    let shown = page.len();
+    let left = remaining.len();
     remaining.iter().zip(page).find_map(|(expected, seen)| mismatch(expected, seen)).or_else(|| {
         let is_wrong = shown > left.min(page_size as usize) || (shown < left && next_page_token.is_empty());
         is_wrong.then(|| format!("a page of size {page_size} has {shown} items, but at least {left} remain in the ledger"))
@@ -116,12 +117,15 @@ fn account_stamps(
     for (id, order) in ledger.orders_of(account) {
         let Some(issued) = &order.issued else { continue };
         for (number, (key, stamped)) in (issued.first_number..).zip(&issued.documents) {
-            let ((document, reference), series) = (ledger.document_of(key), order.series);
+            let (document, reference) = ledger.document_of(key);
+            let series = order.series;
             if only_document.is_some_and(|it| it != document) || !(only_reference.is_empty() || only_reference == reference) {
                 continue;
             }
             let files = ledger.seals().get(&(series, number)).into_iter().flatten().map(|(file, _)| *file).collect();
-            let (code, reference, stamped_at_ms) = (codes.code(series, number).into(), reference.into(), stamped.at_ms);
+            let code = codes.code(series, number).into();
+            let reference = reference.into();
+            let stamped_at_ms = stamped.at_ms;
             stamps.push((
                 stamped.place,
                 StampSeen { order: id, series, number, code, document, reference, stamped_at_ms, files },
@@ -195,7 +199,9 @@ mod tests {
         let stamps = account_stamps(&ledger(), &"a".into(), (None, &"".into()), &SerialCodes::new([0; 32]));
         assert_eq!(stamps.iter().map(|stamp| (stamp.number, stamp.document[0])).collect::<Vec<_>>(), [(101, 8), (100, 7)]);
         let page = |after: Option<usize>, shown: usize, next: &str| {
-            let (account, reference, page_token) = ("a".into(), "".into(), "".into());
+            let account = "a".into();
+            let reference = "".into();
+            let page_token = "".into();
             let after = after.map(|at| stamps[at].code.clone());
             let query = Query::ListAccountStamps { account, document: None, reference, page_size: 1, page_token, after };
             is_right(&query, Report::Stamps { stamps: vec![stamps[shown].clone()], next_page_token: next.into() })

@@ -35,7 +35,8 @@ pub(crate) fn mismatch(ledger: &Ledger, request: &Request, read: &Read, codes: &
 
 /// All pages of a list must have the same index.
 fn index_mismatch(as_of: Option<u64>, read: &Read) -> Option<String> {
-    let (first, shown) = (as_of?, read.read_index?);
+    let first = as_of?;
+    let shown = read.read_index?;
     (first != shown).then(|| format!("a page has index {shown}, but the list's first page had index {first}"))
 }
 
@@ -43,7 +44,8 @@ fn index_mismatch(as_of: Option<u64>, read: &Read) -> Option<String> {
 /// time.
 pub(super) fn time_mismatch(ledger: &Ledger, read: &Read) -> Option<String> {
     let carries_none = read.answer == ReadAnswer::Absent && read.ledger_time_ms == 0;
-    let (shown, is) = (read.ledger_time_ms, ledger.now_ms);
+    let shown = read.ledger_time_ms;
+    let is = ledger.now_ms;
     (!carries_none && shown != is).then(|| format!("the ledger's time was reported as {shown}, but was {is}"))
 }
 
@@ -169,7 +171,8 @@ fn refund_page_mismatch(
             ));
         };
         if *name != seen.payment {
-            let (first, listed) = (&name.payment_id, &seen.payment.payment_id);
+            let first = &name.payment_id;
+            let listed = &seen.payment.payment_id;
             return Some(format!("the refund of payment {first} is due and older than the listed refund of {listed}"));
         }
         if let Some(field) = whole_refund_difference(ledger, name, seen) {

@@ -14,7 +14,8 @@ use crate::util::hash::{Map, Set};
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
 /// in the evidence.
 pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &ShardKeys) -> Finding {
-    let (mut there, mut finding) = (Presence::new(ledger), Finding::default());
+    let mut there = Presence::new(ledger);
+    let mut finding = Finding::default();
     let mut faults = Mismatches { finding: &mut finding, node, index: header.applied_index };
     let Some(common) = scans.sort(node, links, |records| there.compare(records, &mut faults)) else {
         return Finding::default();
@@ -150,7 +151,8 @@ struct Presence<'a> {
 
 impl<'a> Presence<'a> {
     fn new(ledger: &'a Ledger) -> Self {
-        let (orders, payments) = (vec![false; ledger.orders.len()], vec![false; ledger.payments.len()]);
+        let orders = vec![false; ledger.orders.len()];
+        let payments = vec![false; ledger.payments.len()];
         Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default(), corrections: Set::default() }
     }
 
@@ -170,8 +172,8 @@ impl<'a> Presence<'a> {
                     faults.scanned(model.map(|model| order_difference(seen.order, model, seen)), || order_name(seen.order));
                 }
                 Scanned::Payment(seen) => {
-                    let (name, model) =
-                        (&seen.payment, row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]));
+                    let name = &seen.payment;
+                    let model = row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]);
                     faults
                         .scanned(model.map(|model| whole_payment_difference(self.ledger, model, seen)), || payment_name(name));
                 }
@@ -273,7 +275,8 @@ mod tests {
             recorded_at_ms: ledger.now_ms,
         };
         let violations = |files: &[&admin::Seal]| {
-            let (mut finding, files) = (Finding::default(), files.iter().copied().cloned().collect());
+            let mut finding = Finding::default();
+            let files = files.iter().copied().cloned().collect();
             compare_seals(&ledger, &[admin::Seals { files }], &mut Mismatches { finding: &mut finding, node: 2, index: 11 });
             finding.violations
         };

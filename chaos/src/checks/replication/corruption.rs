@@ -98,7 +98,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
 /// For a run that was stopped early: the violations that the nodes' exit codes alone prove.
 #[must_use]
 pub fn proved_by_exits(evidence: &Evidence) -> Finding {
-    let (faults, processes) = (evidence.faults.clone(), evidence.processes.clone());
+    let faults = evidence.faults.clone();
+    let processes = evidence.processes.clone();
     corruption_is_reported(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
 }
 

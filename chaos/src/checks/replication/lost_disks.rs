@@ -34,7 +34,10 @@ impl Losses {
             let mut processes = evidence.processes.iter().filter(|event| event.node == lost.node && is_start(event.step));
             let started = processes.find(|event| event.at_ns >= lost.at_ns)?;
             let refused = steps(FaultStage::Effective).find(|event| (event.fault, event.node) == (lost.fault, lost.node));
-            let (fault, node, lost_ns, started_ns) = (lost.fault, lost.node, lost.at_ns, started.at_ns);
+            let fault = lost.fault;
+            let node = lost.node;
+            let lost_ns = lost.at_ns;
+            let started_ns = started.at_ns;
             Some(Loss { fault, node, lost_ns, started_ns, refused_ns: refused.map(|event| event.at_ns) })
         });
         Self(losses.collect())
@@ -80,7 +83,8 @@ fn rejoins_as_new_member(
     its_own: &[&StatusSample],
     finding: &mut Finding,
 ) {
-    let (fault, node) = (loss.fault, loss.node);
+    let fault = loss.fault;
+    let node = loss.node;
     let mut report = |sample: &StatusSample, text: String| {
         finding.violated(&[], Some(sample.applied_index), || format!("fault {fault}: node {node} lost its disk, and {text}"));
     };
@@ -88,10 +92,12 @@ fn rejoins_as_new_member(
     let mut has_been_learner = false;
     for sample in its_own {
         checked += 1;
-        let (member, role) = (sample.member(), sample.role);
+        let member = sample.member();
+        let role = sample.role;
         has_been_learner |= role == NodeRole::Learner;
         if spent.contains(&member) && (role.takes_part() || (sample.voted_for != 0 && sample.term > 0)) {
-            let (term, voted_for) = (sample.term, sample.voted_for);
+            let term = sample.term;
+            let voted_for = sample.voted_for;
             report(
                 sample,
                 format!("is a {} as member {member} again, in term {term} with a vote for {voted_for}", role.name()),
@@ -126,7 +132,9 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
     for sample in evidence.statuses.iter().filter(|sample| sample.at_ns >= refused_ns && sample.term > begun) {
         finding.checked += 1;
         if sample.leader == old || sample.voted_for == old {
-            let (fault, by, term) = (loss.fault, sample.node, sample.term);
+            let fault = loss.fault;
+            let by = sample.node;
+            let term = sample.term;
             finding.violated(&[], Some(sample.applied_index), || {
                 format!("fault {fault}: member {old} lost its disk, but node {by} follows it or votes for it in term {term}")
             });
@@ -253,7 +261,8 @@ mod tests {
     fn vote_needs_both_a_term_and_a_candidate() {
         for (term, voted_for) in [(5, 0), (0, 3)] {
             let mut its_own = correct_rejoin();
-            (its_own[0].term, its_own[0].voted_for) = (term, voted_for);
+            its_own[0].term = term;
+            its_own[0].voted_for = voted_for;
             assert_eq!(wiped_nodes_rejoin(&lost(&its_own, &[])).violations, 0, "{term} {voted_for}");
         }
     }

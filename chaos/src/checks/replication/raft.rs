@@ -25,7 +25,8 @@ fn finding() -> Finding {
 pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     one_leader_per_term(evidence, &mut finding);
-    let (starts_and_exits, losses) = (starts_and_exits(&evidence.processes), Losses::of(evidence));
+    let starts_and_exits = starts_and_exits(&evidence.processes);
+    let losses = Losses::of(evidence);
     let damaged_starts = starts_after_losses(evidence);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
@@ -108,7 +109,8 @@ fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
         }
         let first = *leaders.entry(sample.term).or_insert(leader);
         if first != leader {
-            let (node, term) = (sample.node, sample.term);
+            let node = sample.node;
+            let term = sample.term;
             finding.violated(&[], None, || format!("term {term} has leaders {first} and {leader} (seen at node {node})"));
         }
     }
@@ -217,15 +219,18 @@ mod tests {
 
     #[test]
     fn lost_disk_resets_state_from_the_next_start() {
-        let (lost, start) = (100, 150);
+        let lost = 100;
+        let start = 150;
         let kind = FaultKind::LoseDiskFollower.name().into();
-        let (stage, role) = (FaultStage::Injected, NodeRole::Follower);
+        let stage = FaultStage::Injected;
+        let role = NodeRole::Follower;
         let fault = FaultEvent { at_ns: lost, fault: 1, stage, kind, node: 2, role, term: 3 };
         let process = ProcessEvent { at_ns: start, node: 2, step: ProcessStep::Started { pid: 7 } };
         let at = |at_ns, term| StatusSample { at_ns, ..sample(term, 0, 0) };
         let violations = |looks: &[(u64, u64)]| {
             let statuses = looks.iter().map(|(at_ns, term)| at(*at_ns, *term)).collect();
-            let (faults, processes) = (vec![fault.clone()], vec![process]);
+            let faults = vec![fault.clone()];
+            let processes = vec![process];
             raft_invariants(&Evidence { faults, processes, statuses, ..Evidence::default() }).violations
         };
         assert_eq!(violations(&[(50, 3), (160, 0), (200, 3)]), 0);
@@ -262,7 +267,8 @@ mod tests {
         sample.applied_index = 4;
         indexes_are_in_order(&sample, &mut finding);
         assert_eq!(finding.violations, 1);
-        (sample.applied_index, sample.purged_index) = (3, 3);
+        sample.applied_index = 3;
+        sample.purged_index = 3;
         indexes_are_in_order(&sample, &mut finding);
         assert_eq!(finding.violations, 2, "nothing is purged that no snapshot holds");
     }

@@ -31,7 +31,8 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
     for sighting in &sightings {
         finding.checked += 1;
         if !is_explained(evidence, sighting) {
-            let (node, cause) = (sighting.node, &sighting.repair.cause);
+            let node = sighting.node;
+            let cause = &sighting.repair.cause;
             finding
                 .violated(&[], None, || format!("node {node} repaired itself because of {cause}, but no fault explains that"));
         }
@@ -154,7 +155,8 @@ fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
     for (before, after) in samples_of(evidence, node).zip(samples_of(evidence, node).skip(1)) {
         let is_repair = before.repair.is_in_progress() || after.repair.since(&before.repair.listed).next().is_some();
         if is_repair && before.member() != after.member() {
-            let (was, is) = (before.member(), after.member());
+            let was = before.member();
+            let is = after.member();
             finding.checked += 1;
             finding.violated(&[], None, || format!("node {node} was member {was} before its repair, and is now member {is}"));
         }

@@ -27,7 +27,8 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
             finding.violated(&[], Some(index), || format!("node {other} has digest {expected}, node {node} has {digest}"));
         }
     }
-    let (is_live, final_index) = (evidence.facts.live.is_some(), evidence.final_index());
+    let is_live = evidence.facts.live.is_some();
+    let final_index = evidence.final_index();
     for node in &evidence.facts.nodes {
         let Some(scan) = evidence.scans.get(node) else {
             finding.mark_inconclusive(format!("node {node} was not scanned"));
@@ -87,7 +88,8 @@ mod tests {
 
     fn scanned(node: u16, applied_index: u64, digest: &str) -> Scan {
         let mut scan = Scan { fingerprint: [7; 32], ..scan(node, applied_index) };
-        (scan.header.digest, scan.header.scanned_digest) = (digest.into(), digest.into());
+        scan.header.digest = digest.into();
+        scan.header.scanned_digest = digest.into();
         scan
     }
 

@@ -35,7 +35,8 @@ impl AccountClients {
                 call!(issuance, stamp_from_account, stamp_from_account(request), false, deadline, |it| receipts.stamp_used(it))
             }
             DocumentCall::StampDocument { order, document, reference } => {
-                let (order_id, document_ref) = (order_text(*order), reference.to_string());
+                let order_id = order_text(*order);
+                let document_ref = reference.to_string();
                 let stamp = v1::StampDocumentRequest {
                     order_id,
                     document_sha256: document.to_vec(),
@@ -72,7 +73,8 @@ impl AccountClients {
             }
             Query::ListAccountOrders { account, states, page_size, page_token, .. } => {
                 let states = states.into_iter().map(|state| convert::wire_order_state(state).into()).collect();
-                let (account_id, page_token) = (account.into(), page_token.into());
+                let account_id = account.into();
+                let page_token = page_token.into();
                 let list = v1::ListAccountOrdersRequest { account_id, states, page_size, page_token, consistency: 0 };
                 get!(IssuanceServiceClient, portal, list_account_orders, list, orders_listed)
             }
@@ -116,7 +118,8 @@ pub(super) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
     let DocumentCall::StampFromAccount { account, document, reference } = request else {
         unreachable!("matched by the caller")
     };
-    let (account_id, document_ref) = (account.to_string(), reference.to_string());
+    let account_id = account.to_string();
+    let document_ref = reference.to_string();
     v1::StampFromAccountRequest { account_id, document_sha256: document.to_vec(), document_ref, allow_placeholder: false }
 }
 
@@ -137,7 +140,8 @@ pub(super) fn with_order(order: OrderId, response: v1::StampDocumentResponse) ->
 }
 
 pub(super) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
-    let (number, code) = (response.number, response.code.into());
+    let number = response.number;
+    let code = response.code.into();
     let stamp = order_id(&response.order_id).zip(series_code(&response.series_code));
     let answer = stamp.map(|(order, series)| WriteAnswer::StampUsed { order, series, number, code });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "a stamping")

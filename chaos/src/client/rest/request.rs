@@ -36,7 +36,8 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
         }
         Request::GetOrder { order, consistency } => (of_order(*order, query(*consistency)), None),
         Request::GetPayment { payment, consistency } => {
-            let (gateway, payment_id) = (escaped(&payment.gateway), escaped(&payment.payment_id));
+            let gateway = escaped(&payment.gateway);
+            let payment_id = escaped(&payment.payment_id);
             (format!("/v1/payments/{gateway}/{payment_id}{}", query(*consistency)), None)
         }
         Request::VerifySerial { code, consistency, document } => {

@@ -19,7 +19,8 @@ const READ: Request = Request::GetOrder { order: [1; 16], consistency: Consisten
 /// port, and the requests as they arrive.
 async fn serve(response: String) -> (u16, mpsc::UnboundedReceiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (port, (seen, requests)) = (listener.local_addr().unwrap().port(), mpsc::unbounded_channel());
+    let port = listener.local_addr().unwrap().port();
+    let (seen, requests) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         while let Ok((mut connection, _)) = listener.accept().await {
             let mut request = String::new();
@@ -118,7 +119,8 @@ async fn problem_is_classified_by_its_effect() {
 #[tokio::test]
 async fn error_without_problem_details_may_come_only_from_a_proxy() {
     let (port, _) = serve(http(502, "text/html", &"Bad Gateway")).await;
-    let (local, external) = (address(port, Dialer::default()), address(port, Dialer::external(External::default())));
+    let local = address(port, Dialer::default());
+    let external = address(port, Dialer::external(External::default()));
     assert!(Rest::new(&local).call(&CANCEL, None, &Receipts::default()).await.is_err());
     assert!(matches!(Rest::new(&external).call(&CANCEL, None, &Receipts::default()).await, Ok(Outcome::Unknown { .. })));
     assert!(rest_problem(&external).await.unwrap().contains("status 502"));

@@ -161,7 +161,8 @@ impl LogTail {
         }
         let mut errors = Vec::new();
         if self.next_index <= index {
-            let (next, error) = (self.next_index, self.last_error.take().unwrap_or_default());
+            let next = self.next_index;
+            let error = self.last_error.take().unwrap_or_default();
             errors.push(format!("the exported log ends before index {next}, but must reach {index}: {error}"));
         }
         for node in cluster.nodes() {
@@ -207,7 +208,8 @@ struct Export {
 
 impl Export {
     async fn open(node: &Node, from_index: u64) -> Result<Self, ReadError> {
-        let (mut admin, id) = (node.admin_api(), node.id());
+        let mut admin = node.admin_api();
+        let id = node.id();
         let opening = admin.export_log(ExportLogRequest { from_index });
         let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
         Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })

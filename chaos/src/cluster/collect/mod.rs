@@ -46,7 +46,8 @@ fn interval(period: Duration) -> tokio::time::Interval {
 /// The history or `log.bin` cannot be written.
 pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> anyhow::Result<()> {
     if let Ok(Some(header)) = timeout(limits::SCAN_DEADLINE, read_ledger(node)).await {
-        let (at_ns, log_index) = (recorder.now_ns(), header.applied_index);
+        let at_ns = recorder.now_ns();
+        let log_index = header.applied_index;
         for digest in [header.digest, header.scanned_digest] {
             recorder.record(Record::Digest { at_ns, node: node.id(), log_index, digest: digest.as_str().into() })?;
         }

@@ -167,7 +167,9 @@ mod tests {
 
     #[tokio::test]
     async fn slow_response_is_not_recorded_after_a_newer_one() {
-        let (turn, committed, recorded) = (Mutex::default(), &std::cell::Cell::new(80), &std::cell::RefCell::new(Vec::new()));
+        let turn = Mutex::default();
+        let committed = &std::cell::Cell::new(80);
+        let recorded = &std::cell::RefCell::new(Vec::new());
         let sample = |delay_ms| {
             let call = async move {
                 let index = committed.replace(committed.get() + 1);

@@ -18,7 +18,8 @@ impl Node {
     /// [`NodeUnavailable`] if the node refuses or does not respond. Any other error means that the
     /// undo journal cannot be written.
     pub(crate) async fn set_drained(&self, drained: bool) -> anyhow::Result<()> {
-        let (runner, undo) = (self.commands().map(|commands| &commands.runner), undo_of(&self.address()));
+        let runner = self.commands().map(|commands| &commands.runner);
+        let undo = undo_of(&self.address());
         runner.filter(|_| drained).map_or(Ok(()), |runner| runner.mark_pending(&undo))?;
         let verb = if drained { "drain" } else { "undrain" };
         let unavailable = |error| NodeUnavailable(format!("failed to {verb} node {}: {error}", self.id()));
@@ -39,7 +40,8 @@ fn undo_of(node: &NodeAddress) -> UndoCommand {
 
 /// Lets a clean-up undo a drill's drain of `node`.
 pub(in crate::cluster) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
-    let (line, node) = (undo_of(node).command, in_drill(node, DRILL_IDS.start));
+    let line = undo_of(node).command;
+    let node = in_drill(node, DRILL_IDS.start);
     let undrain = move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         runtime.block_on(async { send(admin_client(&node.admin, &node.door), false).await })

@@ -47,7 +47,8 @@ pub(crate) async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<Ea
             let again = ledger.send(&request.body).await.with_context(|| format!("retrying {}", request.body.name()))?;
             retried.push(Retried { request: request.body.name(), first: request.answer.clone(), again });
         }
-        let (registered, found) = ((*registered).to_owned(), fingerprint(&requests));
+        let registered = (*registered).to_owned();
+        let found = fingerprint(&requests);
         runs.push(EarlierRun { drill_id: *drill_id, registered, found, retried });
     }
     Ok(runs)
@@ -168,7 +169,8 @@ impl Ledger {
         let page_size = u32::try_from(count)?;
         // A page may be short, and all pages must come from one node.
         let list = |mut admin: AdminApi| async move {
-            let (mut payments, mut page_token) = (Vec::new(), String::new());
+            let mut payments = Vec::new();
+            let mut page_token = String::new();
             loop {
                 let request = ListPaymentsRequest { page_size, page_token, ..ListPaymentsRequest::default() };
                 let page = admin.list_payments(request).await?.into_inner();
@@ -232,7 +234,8 @@ mod tests {
         let entry = |first_index, drill_id| {
             entry_id(LiveFacts { drill_id, first_index, ledger_time_ms: 0, skips_webhooks: false }, &fingerprint(&[]))
         };
-        let (newer, older) = (entry(1_000, u64::MAX), entry(999, 5));
+        let newer = entry(1_000, u64::MAX);
+        let older = entry(999, 5);
         assert!(newer < older && newer.len() <= 64, "{newer} {older}");
         assert_eq!(parse_entry(&older), Some((5, fingerprint(&[]).as_str())));
         assert_eq!(parse_entry("p-1"), None);

@@ -174,7 +174,8 @@ mod tests {
         let members = vec![Member { node_id: 2, heard: true, ..Member::default() }];
         let role = NodeRole::Leader.into();
         let mut status = GetStatusResponse { node_id: 1, role, hears_leader: true, members, ..GetStatusResponse::default() };
-        (status.drill_id, status.level) = (DRILL_IDS.start, 1);
+        status.drill_id = DRILL_IDS.start;
+        status.level = 1;
         change(&mut status);
         Health { statuses: vec![status], unreachable: Vec::new(), has_serial_key: true, webhook_problem: None }
     }
@@ -192,7 +193,8 @@ mod tests {
         // Nothing listens on this port.
         let node = "[[nodes]]\nid = 1\nclient = '127.0.0.1:1'\nadmin = '127.0.0.1:1'";
         let file = |keys: &str| ClusterFile::parse(format!("{keys}\n{node}"), std::path::Path::new(".")).unwrap();
-        let (current, old) = (health(|_| {}), health(|status| status.drill_id = 0));
+        let current = health(|_| {});
+        let old = health(|status| status.drill_id = 0);
         assert!(current.reason_for_no_rest(&file("rest = false")).await.unwrap().unwrap().contains("rest = false"));
         assert!(old.reason_for_no_rest(&file("")).await.unwrap().unwrap().contains("has no REST"));
         let error = current.reason_for_no_rest(&file("")).await.unwrap_err().to_string();

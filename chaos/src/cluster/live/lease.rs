@@ -60,7 +60,8 @@ impl Lease {
     pub(crate) fn acquire(file: &ClusterFile) -> anyhow::Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let Some(mut orders) = runtime.block_on(Orders::place_first(file))? else { return Ok(Self::default()) };
-        let ((stop, stopped), (lose, is_lost)) = (oneshot::channel(), watch::channel(false));
+        let (stop, stopped) = oneshot::channel();
+        let (lose, is_lost) = watch::channel(false);
         let hold = async move {
             tokio::select! {
                 () = orders.renew_until_lost() => lose.send_modify(|is_lost| *is_lost = true),

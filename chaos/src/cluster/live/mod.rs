@@ -160,7 +160,8 @@ mod tests {
             level,
             ..GetStatusResponse::default()
         };
-        let (ready, unformed) = (status(7, NodeRole::Leader, 1), status(7, NodeRole::Uninitialized, 0));
+        let ready = status(7, NodeRole::Leader, 1);
+        let unformed = status(7, NodeRole::Uninitialized, 0);
         assert_eq!(obstacle(&[ready.clone(), status(7, NodeRole::Follower, 0)], 7), None, "a follower may lag");
         for (statuses, expected) in [
             (vec![ready, status(0, NodeRole::Follower, 0)], "upgrade every node"),

@@ -192,7 +192,8 @@ impl Node {
     /// Moves the data directory of this stopped node aside, and returns its new path.
     pub(crate) fn move_data_aside(&self) -> anyhow::Result<PathBuf> {
         ensure!(!self.is_running(), "cannot move the data of node {} while it is running", self.id());
-        let (data, aside) = (self.data()?, self.data()?.with_file_name(SURVIVOR));
+        let data = self.data()?;
+        let aside = self.data()?.with_file_name(SURVIVOR);
         std::fs::rename(data, &aside).with_context(|| format!("moving {}", data.display()))?;
         Ok(aside)
     }
@@ -304,7 +305,8 @@ mod tests {
 
     #[test]
     fn archive_ends_at_a_gap_or_an_unfinished_upload() {
-        let (target, hash) = (tempfile::tempdir().unwrap(), "07".repeat(32));
+        let target = tempfile::tempdir().unwrap();
+        let hash = "07".repeat(32);
         assert_eq!(archived_through(target.path(), 12).unwrap(), 12);
         std::fs::create_dir(target.path().join(ARCHIVE)).unwrap();
         for (first, last, suffix) in [(10, 19, ""), (20, 29, ""), (30, 39, "#1"), (40, 49, "")] {

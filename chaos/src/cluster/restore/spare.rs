@@ -29,7 +29,8 @@ impl Cluster {
     pub(crate) fn prepare_spare(&self) -> anyhow::Result<&Spare> {
         let own = &self.ports.as_ref().context("spare nodes need a cluster that the tool started")?.ports;
         let claim = ports::claim(u16::try_from(own.len())?)?;
-        let (moved, spare) = (members(own, &claim.ports), members(&claim.ports, own));
+        let moved = members(own, &claim.ports);
+        let spare = members(&claim.ports, own);
         let mut nodes = Vec::new();
         for (at, node) in self.nodes.iter().enumerate() {
             nodes.push(spare_of(node, &spare[at], &spare)?);
@@ -54,7 +55,8 @@ fn spare_of(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<
     let local = node.local()?;
     let directory = node.nodes_folder()?.join(format!("spare-{}", member.id));
     std::fs::create_dir(&directory).with_context(|| format!("creating {}", directory.display()))?;
-    let (data, config) = (directory.join(config::DATA_DIRECTORY), directory.join("node.toml"));
+    let data = directory.join(config::DATA_DIRECTORY);
+    let config = directory.join("node.toml");
 
     let mut settings = node.settings()?;
     let data_dir = text(&data)?;
@@ -90,7 +92,8 @@ impl Spare {
 
     /// Gives its spare node a copy of the data of a running node, like a snapshot of its volume.
     pub(crate) async fn copy_disk(&self, node: &Node) -> anyhow::Result<()> {
-        let (from, to) = (node.data()?, self.of(node).data()?);
+        let from = node.data()?;
+        let to = self.of(node).data()?;
         node.pause().await?;
         let copied = Command::new("cp").arg("-a").arg(from).arg(to).kill_on_drop(true).status().await;
         node.resume().await?;
@@ -101,7 +104,8 @@ impl Spare {
 
     /// Moves the data of a node that is down to its spare node, which keeps the old backup target.
     pub(crate) fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
-        let (data, spare) = (node.data()?, self.of(node));
+        let data = node.data()?;
+        let spare = self.of(node);
         spare.lose_disk()?;
         std::fs::rename(data, spare.data()?).with_context(|| format!("moving {}", data.display()))?;
         let target = spare.storage(Storage::Old)?.join(TARGET);

@@ -162,7 +162,8 @@ fn sidecars(nodes: &[&Value]) -> anyhow::Result<Vec<Leftover>> {
 fn copy_certificate(issuer: &Value) -> anyhow::Result<TempDir> {
     use std::os::unix::fs::PermissionsExt as _;
     let folder = tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir()?;
-    let (from, to) = (format!("{}:{}/.", name(issuer), CERTIFICATE.1), folder.path().display().to_string());
+    let from = format!("{}:{}/.", name(issuer), CERTIFICATE.1);
+    let to = folder.path().display().to_string();
     output_of(&["docker", "cp", &from, &to], "").context("copying the drill's certificate; pass --credentials instead")?;
     Ok(folder)
 }

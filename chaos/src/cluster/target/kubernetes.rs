@@ -27,7 +27,8 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
     let sets = list(&scope(namespace), &["statefulsets", SELECTOR])?.into_iter().map(|set| (instance(&set), set));
     let place = namespace.map_or("in kubectl's namespace".to_owned(), |name| format!("in the namespace {name}"));
     let set = pick(sets.collect::<BTreeMap<_, _>>(), release, "release", &place)?;
-    let (name, scope) = (text(&set["metadata"]["name"]), scope(Some(text(&set["metadata"]["namespace"]))));
+    let name = text(&set["metadata"]["name"]);
+    let scope = scope(Some(text(&set["metadata"]["namespace"])));
 
     let mut file = File { nodes: nodes(&set)?, ..File::default() };
     let command = |words: &[&str]| -> Vec<String> {
@@ -43,7 +44,8 @@ pub(super) fn discover(namespace: Option<&str>, release: Option<&str>, tool: &Pa
         if is_for_run && let Some(pod) = pods.first() {
             sidecar::ensure_allowed(text(&pod["metadata"]["name"]), &image, &scope)?;
         }
-        let (tool, image) = (literal(&tool), literal(&format!("--image={image}")));
+        let tool = literal(&tool);
+        let image = literal(&format!("--image={image}"));
         let add = [&tool, sidecar::COMMAND, "add", "--netem={netem}", "--seconds={seconds}", &image];
         file.add_command("impair", command(&[&add[..], &["{from.pod}", "{to.pod}", "--"]].concat()));
         file.add_command("restore", command(&[&tool, sidecar::COMMAND, "remove", "{from.pod}", "{to.pod}", "--"]));
@@ -86,7 +88,9 @@ fn list(scope: &[String], what: &[&str]) -> anyhow::Result<Vec<Value>> {
 
 /// Lists the pods that the StatefulSet asks for, whether they exist at the moment or not.
 fn nodes(set: &Value) -> anyhow::Result<Vec<NodeEntry>> {
-    let (name, namespace, spec) = (text(&set["metadata"]["name"]), text(&set["metadata"]["namespace"]), &set["spec"]);
+    let name = text(&set["metadata"]["name"]);
+    let namespace = text(&set["metadata"]["namespace"]);
+    let spec = &set["spec"];
     let containers = spec["template"]["spec"]["containers"].as_array().into_iter().flatten();
     let ports: Vec<&Value> = containers.filter_map(|container| container["ports"].as_array()).flatten().collect();
     let port = |name: &str| ports.iter().find(|port| port["name"] == name).map(|port| &port["containerPort"]);

@@ -87,7 +87,8 @@ impl PodLink {
     fn add(&self, terms: &Terms, image: &str) -> anyhow::Result<()> {
         let receiver = self.pod(&self.to)?;
         let address = receiver["status"]["podIP"].as_str().with_context(|| format!("the pod {} has no address", self.to))?;
-        let (netem, seconds) = (format!("--netem={}", to_netem(&terms.netem)), format!("--seconds={}", terms.seconds));
+        let netem = format!("--netem={}", to_netem(&terms.netem));
+        let seconds = format!("--seconds={}", terms.seconds);
         let end = (unix_seconds() + u64::from(terms.seconds)).to_string();
         let args = [COMMAND, "run", &self.to, address, &netem, &seconds, "--until", &end];
         let name = self.start(json!({"image": image, "args": args, "securityContext": sidecar_rights()}), "")?;
@@ -207,7 +208,8 @@ fn state(pod: &Value, container: &str) -> State {
 /// The peer and the container of each sidecar that runs, or may still start in time.
 fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
     pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(move |container| {
-        let (args, name) = (&container["args"], container["name"].as_str()?);
+        let args = &container["args"];
+        let name = container["name"].as_str()?;
         let is_too_late = args[7].as_str().and_then(|end| end.parse().ok()).is_some_and(|end: u64| end <= unix_seconds());
         let may_run = state(pod, name) == State::Running || (state(pod, name) == State::Waiting && !is_too_late);
         let is_active = args[0] == COMMAND && args[1] == "run" && may_run;

@@ -355,7 +355,8 @@ fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrup
         }
         let named: Vec<&str> = result.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
         if result.exit == Exit::Violated && !named.is_empty() {
-            let (names, seconds) = (named.join(" "), start.elapsed().as_secs());
+            let names = named.join(" ");
+            let seconds = start.elapsed().as_secs();
             say!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
             return Ok(SearchResult::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
         }

@@ -37,7 +37,8 @@ pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
     // Titles may be reworded between versions, so findings are matched by id.
     let findings = [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);
     let titles: BTreeMap<String, String> = findings.map(|finding| (finding.id, finding.name)).collect();
-    let (of_a, of_b) = (facts(a, &titles), facts(b, &titles));
+    let of_a = facts(a, &titles);
+    let of_b = facts(b, &titles);
     let find = |facts: &[Fact], what: &str| facts.iter().find(|fact| fact.what == what).map(|fact| fact.value.clone());
     let only_b = of_b.iter().filter(|fact| find(&of_a, &fact.what).is_none());
     let mut comparison = Comparison { differences: Vec::new(), same: 0 };
@@ -133,7 +134,8 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
 #[must_use]
 pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
     let Comparison { differences, same } = compare(a, b);
-    let (name_a, name_b) = (a.folder.root().display(), b.folder.root().display());
+    let name_a = a.folder.root().display();
+    let name_b = b.folder.root().display();
     match format {
         Format::Json => {
             let object = |one: &Difference| json!({"what": one.what, "a": one.a, "b": one.b, "ratio": one.ratio});

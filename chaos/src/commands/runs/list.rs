@@ -20,7 +20,8 @@ use crate::util::stats::{duration, wall_time};
 /// The folder itself cannot be read.
 pub fn read(folder: &Path) -> anyhow::Result<(Vec<PastRun>, Vec<String>)> {
     let entries = fs::read_dir(folder).with_context(|| format!("reading {}", folder.display()))?;
-    let (mut runs, mut left_out) = (Vec::new(), Vec::new());
+    let mut runs = Vec::new();
+    let mut left_out = Vec::new();
     for entry in entries {
         let path = entry?.path();
         // A folder without `run.json` is unrelated, or its run was stopped before it began.

@@ -60,7 +60,8 @@ impl PastRun {
     pub fn read(folder: RunFolder) -> anyhow::Result<Self> {
         let facts = RunFacts::read(&folder).with_context(|| format!("reading {}", folder.facts().display()))?;
         let verdict = read_verdict(&folder.verdict()).with_context(|| {
-            let (verdict, root) = (folder.verdict(), folder.root().display());
+            let verdict = folder.verdict();
+            let root = folder.root().display();
             format!("reading {} (`stampede-chaos recheck {root}` writes it again)", verdict.display())
         })?;
         Ok(Self { folder, facts, verdict })

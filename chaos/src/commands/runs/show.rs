@@ -105,7 +105,8 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
         calls.total, calls.refused, calls.not_done, calls.unknown
     )?;
     if let Some(availability) = verdict.availability {
-        let (without, seconds) = (availability.seconds_without_write, availability.seconds);
+        let without = availability.seconds_without_write;
+        let seconds = availability.seconds;
         write!(
             text,
             "; {} % answered on the first attempt, {without} of {seconds} s without a write",

@@ -118,7 +118,8 @@ pub fn shrink(failed: &FailedRun, options: &Options, interrupt: &Interrupt) -> a
     std::fs::create_dir_all(folder.parent().unwrap_or(Path::new("."))).context("creating the parent of the output folder")?;
     std::fs::create_dir(&folder).with_context(|| format!("creating {}", folder.display()))?;
     let pieces = Pieces::of(&failed.scenario, &failed.plan);
-    let (count, violated) = (pieces.len(), failed.violated.join(" "));
+    let count = pieces.len();
+    let violated = failed.violated.join(" ");
     say!("shrinking {}, seed {}: {count} faults, violated: {violated}", failed.run, failed.seed);
     say!("nodes     {}", options.binaries.node.display());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
@@ -166,7 +167,8 @@ fn lighten(trials: &mut Trials<'_>) {
         while trials.tally.stopped.is_none()
             && let Some(candidate) = trials.tally.smallest.as_ref().and_then(|smallest| step(&smallest.scenario))
         {
-            let (phase, orders) = (candidate.phases.faults, candidate.traffic.orders);
+            let phase = candidate.phases.faults;
+            let orders = candidate.traffic.orders;
             if trials.test(&candidate, &format!("{what}: {phase} of faults, {orders}")) != Trial::Fails {
                 break;
             }
@@ -208,8 +210,11 @@ fn smallest_file(
     unjudged: u32,
     again: &str,
 ) -> anyhow::Result<String> {
-    let (run, seed, broken) = (&failed.run, failed.seed, failed.violated.join(" "));
-    let (runs, violated) = (smallest.runs, smallest.violated.join(" "));
+    let run = &failed.run;
+    let seed = failed.seed;
+    let broken = failed.violated.join(" ");
+    let runs = smallest.runs;
+    let violated = smallest.violated.join(" ");
     let mut text = String::new();
     writeln!(text, "# Shrunk from {run} (seed {seed}), which violated {broken}.")?;
     writeln!(text, "# Failed in 1 of {runs} runs: {violated}.")?;

@@ -148,7 +148,8 @@ mod tests {
     #[test]
     fn stopped_search_returns_the_last_failing_list() {
         for trials_max in 1..12 {
-            let (mut asked, mut failed) = (0, Vec::new());
+            let mut asked = 0;
+            let mut failed = Vec::new();
             let found = smallest(8, |kept| {
                 asked += 1;
                 if asked > trials_max {
@@ -188,7 +189,9 @@ mod tests {
             let trial = repeated(3, || *answers.next().unwrap());
             (trial, 3 - answers.len())
         };
-        let (fails, holds, untried) = (Trial::Fails, Trial::Holds, Trial::Untried);
+        let fails = Trial::Fails;
+        let holds = Trial::Holds;
+        let untried = Trial::Untried;
         assert_eq!(runs_of(&[fails, holds, holds]), (fails, 1));
         assert_eq!(runs_of(&[holds, fails, holds]), (fails, 2));
         assert_eq!(runs_of(&[holds, holds, holds]), (holds, 3));

@@ -169,7 +169,8 @@ mod tests {
 
     #[test]
     fn only_the_original_violations_count_as_failure() {
-        let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
+        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
+        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
         for (exit, violated, expected, stopped) in [
             (Exit::Violated, "V11", Trial::Fails, None),
@@ -192,7 +193,8 @@ mod tests {
 
     #[test]
     fn no_run_starts_beyond_the_budget() {
-        let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
+        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
+        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut without_runs = trials(&binaries, &interrupt, 0);
         let mut without_time = Trials { until: Instant::now(), ..trials(&binaries, &interrupt, 100) };
@@ -213,7 +215,8 @@ mod tests {
 
     #[test]
     fn aborted_runs_count_as_unchecked() {
-        let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
+        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
+        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut trials = trials(&binaries, &interrupt, 100);
         for exit in [Exit::ToolFailed, Exit::Guarded, Exit::Interrupted] {

@@ -62,7 +62,8 @@ impl RepairSample {
 
 impl ListedRepair {
     fn of(repair: &Repair) -> Self {
-        let (number, started_at_ms) = (repair.number, repair.started_at_ms);
+        let number = repair.number;
+        let started_at_ms = repair.started_at_ms;
         Self { number, started_at_ms, cause: repair.cause.as_str().into(), is_finished: repair.finished_at_ms != 0 }
     }
 

@@ -164,7 +164,8 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
 #[must_use]
 pub fn stamping(wire: &admin::Stamping) -> Option<((OrderId, Digest), StampingSeen)> {
     let key = (order_id(&wire.order_id)?, stamping_key(digest(&wire.document_sha256)?, &wire.document_ref));
-    let (series, place) = (series_code(&wire.series_code)?, place(wire.position?));
+    let series = series_code(&wire.series_code)?;
+    let place = place(wire.position?);
     Some((key, StampingSeen { series, number: wire.number, place, stamped_at_ms: wire.stamped_at_ms }))
 }
 

@@ -51,7 +51,8 @@ pub fn record_payment(wire: &v1::RecordPaymentRequest) -> Option<Request> {
         exclusive_id: (!wire.exclusive_id.is_empty()).then(|| wire.exclusive_id.as_str().into()),
         method: (!wire.method.is_empty()).then(|| wire.method.as_str().into()),
     };
-    let (payment, order) = (name(&wire.gateway, &wire.payment_id), order_id(&wire.order_id)?);
+    let payment = name(&wire.gateway, &wire.payment_id);
+    let order = order_id(&wire.order_id)?;
     Some(Request::RecordPayment { payment, order, amount_idr: wire.amount_idr, details: details.stated() })
 }
 
@@ -80,7 +81,8 @@ pub fn reverse_payment(wire: &admin::ReversePaymentRequest) -> Option<Request> {
         Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(idr),
         None => ReversedAmount::Rest,
     };
-    let (payment, reference) = (name(&wire.gateway, &wire.payment_id), wire.reference.as_str().into());
+    let payment = name(&wire.gateway, &wire.payment_id);
+    let reference = wire.reference.as_str().into();
     Some(Request::ReversePayment { payment, reference, kind: kind(wire.kind)?, amount })
 }
 
@@ -150,14 +152,16 @@ pub fn reversal_message(seen: &ReversalSeen) -> v1::Reversal {
 
 #[must_use]
 pub fn payment_reversed(wire: &admin::PaymentReversed) -> Option<PaymentReversed> {
-    let (payment, order) = (payment_name(wire.payment.as_ref()?), order_id(&wire.order_id)?);
+    let payment = payment_name(wire.payment.as_ref()?);
+    let order = order_id(&wire.order_id)?;
     Some(PaymentReversed { payment, order, reversal: reversal(wire.reversal.as_ref()?)? })
 }
 
 /// The inverse of [`payment_reversed`].
 #[must_use]
 pub fn payment_reversed_message(seen: &PaymentReversed) -> admin::PaymentReversed {
-    let (payment, reversal) = (Some(name_message(&seen.payment)), Some(reversal_message(&seen.reversal)));
+    let payment = Some(name_message(&seen.payment));
+    let reversal = Some(reversal_message(&seen.reversal));
     admin::PaymentReversed { payment, order_id: order_text(seen.order), reversal }
 }
 

@@ -30,26 +30,30 @@ pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
         Some(undone) => Some(reversal(undone)?),
         None => None,
     };
-    let (reference, place) = (wire.reference.as_str().into(), place(wire.position?));
+    let reference = wire.reference.as_str().into();
+    let place = place(wire.position?);
     Some(FailureSeen { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, place, failed_at_ms })
 }
 
 /// The inverse of [`failure`].
 pub(crate) fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
     let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *seen;
-    let (reference, reversal) = (seen.reference.to_string(), seen.reversal.as_ref().map(reversal_message));
+    let reference = seen.reference.to_string();
+    let reversal = seen.reversal.as_ref().map(reversal_message);
     let position = Some(position(seen.place));
     v1::FailedTransfer { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, position, failed_at_ms }
 }
 
 pub(crate) fn transfer_failed(wire: &admin::TransferFailed) -> Option<TransferFailed> {
-    let (payment, order) = (payment_name(wire.payment.as_ref()?), order_id(&wire.order_id)?);
+    let payment = payment_name(wire.payment.as_ref()?);
+    let order = order_id(&wire.order_id)?;
     Some(TransferFailed { payment, order, failure: failure(wire.transfer.as_ref()?)? })
 }
 
 /// The inverse of [`transfer_failed`].
 pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferFailed {
-    let (payment, transfer) = (Some(name_message(&seen.payment)), Some(failure_message(&seen.failure)));
+    let payment = Some(name_message(&seen.payment));
+    let transfer = Some(failure_message(&seen.failure));
     admin::TransferFailed { payment, order_id: order_text(seen.order), transfer }
 }
 
@@ -58,12 +62,14 @@ pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferF
 pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
     let attempt = |it: &v1::RefundAttempt| {
         let v1::RefundAttempt { number, link, amount_idr, started_at_ms, sends, sent_at_ms, .. } = *it;
-        let (state, reference) = (it.state.as_str().into(), it.reference.as_str().into());
+        let state = it.state.as_str().into();
+        let reference = it.reference.as_str().into();
         AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }
     };
     let part = |it: &v1::PaidPart| {
         let settlement = it.settlement.as_ref()?;
-        let (reference, place) = (settlement.reference.as_str().into(), place(settlement.position?));
+        let reference = settlement.reference.as_str().into();
+        let place = place(settlement.position?);
         Some(PartSeen { reference, amount_idr: it.amount_idr, place, settled_at_ms: settlement.settled_at_ms })
     };
     Some(PayoutSeen {

@@ -80,7 +80,8 @@ impl Network {
         let matrix = LinkMatrix::new(&directions);
         let (dials, carriers) = proxies::start(peers, &matrix, &directions).await?;
         let namespaces = BTreeMap::new();
-        let (medium, link_states) = (Box::new(matrix), Mutex::default());
+        let medium = Box::new(matrix);
+        let link_states = Mutex::default();
         Ok(Self { directions, medium, link_states, dials, namespaces, undo: None, _forwarders: carriers })
     }
 
@@ -91,7 +92,8 @@ impl Network {
     /// The process is not root, or `ip` or TUN is missing.
     pub fn switch(nodes: &[u16], seed: u64, run: &Path, journal: Journal) -> anyhow::Result<Self> {
         let (link, undo) = record_namespaces(run, &journal)?;
-        let (mut namespaces, mut ends) = (BTreeMap::new(), BTreeMap::new());
+        let mut namespaces = BTreeMap::new();
+        let mut ends = BTreeMap::new();
         for &node in nodes {
             let namespace = Namespace::make()?;
             let end = namespace.within(|| tun::open(&link))?.with_context(|| format!("creating the TUN device {link}"))?;
@@ -102,7 +104,9 @@ impl Network {
         let directions = directions(nodes.iter().copied());
         let matrix = LinkMatrix::new(&directions);
         let carriers = switch::start(ends, seed, &matrix)?;
-        let (medium, dials, undo) = (Box::new(matrix), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
+        let medium = Box::new(matrix);
+        let dials = BTreeMap::new();
+        let undo = Some((run.to_owned(), journal, undo));
         Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: carriers })
     }
 
@@ -121,8 +125,9 @@ impl Network {
             namespaces.insert(node, namespace);
         }
         let medium = Box::new(nftables::Rules::new(hub, namespaces.clone()));
-        let (directions, dials, undo) =
-            (directions(nodes.iter().copied()), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
+        let directions = directions(nodes.iter().copied());
+        let dials = BTreeMap::new();
+        let undo = Some((run.to_owned(), journal, undo));
         Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: JoinSet::new() })
     }
 
@@ -214,7 +219,8 @@ fn record_namespaces(run: &Path, journal: &Journal) -> anyhow::Result<(String, U
 
 /// Configures the loopback, which the tool and the node use, and the link to the peers.
 fn set_up(namespace: &Namespace, node: u16, link: &str) -> anyhow::Result<()> {
-    let (address, mtu) = (address(node), switch::MTU_BYTES);
+    let address = address(node);
+    let mtu = switch::MTU_BYTES;
     let script = format!(
         "link set dev lo up\n\
          link set dev {link} mtu {mtu} addrgenmode none\n\

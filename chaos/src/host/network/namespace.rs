@@ -51,7 +51,9 @@ impl Namespace {
     /// The program is missing or fails.
     pub(super) fn command(&self, program: &str, arguments: &[&str], script: &str) -> anyhow::Result<String> {
         self.within(|| {
-            let (input, output, error) = (Stdio::piped(), Stdio::piped(), Stdio::piped());
+            let input = Stdio::piped();
+            let output = Stdio::piped();
+            let error = Stdio::piped();
             let mut command = Command::new(program);
             let spawned = command.args(arguments).stdin(input).stdout(output).stderr(error).spawn();
             let mut child = spawned.with_context(|| format!("starting {program}"))?;

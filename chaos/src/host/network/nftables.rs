@@ -82,7 +82,8 @@ fn table(from: u16) -> String {
 }
 
 fn cut(from: u16) -> String {
-    let (table, sender) = (table(from), address(from));
+    let table = table(from);
+    let sender = address(from);
     format!(
         "table inet {table} {{\n\
          chain input {{\n\

@@ -46,7 +46,8 @@ async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
         socket.set_nonblocking(true)?;
         anyhow::Ok(UdpSocket::from_std(socket)?)
     };
-    let (from, to) = (socket(1, 0)?, socket(2, PORT)?);
+    let from = socket(1, 0)?;
+    let to = socket(2, PORT)?;
     let there: SocketAddr = (address(2), PORT).into();
     let mut heard = [0; 8];
     let sent = from.send_to(b"passes", there).await.context("sending a packet")?;

@@ -23,7 +23,8 @@ fn best_route(table: &str, address: Ipv4Addr) -> Option<&str> {
     let matching = table.lines().filter_map(|line| {
         let columns: Vec<&str> = line.split_whitespace().collect();
         let hex = |column: usize| u32::from_str_radix(columns.get(column)?, 16).ok();
-        let (destination, mask) = (hex(1)?, hex(7)?);
+        let destination = hex(1)?;
+        let mask = hex(7)?;
         (address & mask == destination).then(|| (mask.count_zeros(), columns[0]))
     });
     matching.min_by_key(|(host_bits, _)| *host_bits).map(|(_, interface)| interface)

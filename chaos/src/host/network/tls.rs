@@ -70,7 +70,8 @@ pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow:
     let mut config = match folder {
         Some(folder) => {
             let chain = CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
-            let (chain, key) = (chain.context("reading tls.crt")?, PrivateKeyDer::from_pem_file(folder.join("tls.key")));
+            let chain = chain.context("reading tls.crt")?;
+            let key = PrivateKeyDer::from_pem_file(folder.join("tls.key"));
             builder.with_client_auth_cert(chain, key.context("reading tls.key")?).context("using tls.crt with tls.key")?
         }
         None => builder.with_no_client_auth(),

@@ -121,7 +121,8 @@ mod tests {
         ];
         let own = "9:name=systemd:/\n4:memory:/docker/7/job\n2:cpu,cpuacct:/jobs/1\n0::/user\n";
         let places = find(&trees, own, |_| "cpu memory".into()).unwrap();
-        let (cpu, memory) = ("/sys/fs/cgroup/cpu,cpuacct/jobs/1".into(), "/sys/fs/cgroup/memory/job".into());
+        let cpu = "/sys/fs/cgroup/cpu,cpuacct/jobs/1".into();
+        let memory = "/sys/fs/cgroup/memory/job".into();
         assert_eq!(places, Parents { version: Version::One, cpu, memory });
     }
 

@@ -34,7 +34,8 @@ pub fn of(pid: u32, data: &Path) -> Option<Footprint> {
 #[must_use]
 pub fn bytes_below(folder: &Path) -> u64 {
     let Ok(device) = fs::metadata(folder).map(|metadata| metadata.dev()) else { return 0 };
-    let (mut folders, mut blocks) = (vec![folder.to_owned()], BTreeMap::new());
+    let mut folders = vec![folder.to_owned()];
+    let mut blocks = BTreeMap::new();
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             match entry.metadata() {

@@ -49,7 +49,8 @@ impl ControlGroup {
     pub fn make(run: &Path, node: u16, cpu_share: Option<Share>, journal: Journal) -> anyhow::Result<Self> {
         let places = cgroup::parents()?;
         let name = format!("{}-{node}", name_of(run));
-        let (cpu, memory) = (places.cpu.join(&name), places.memory.join(&name));
+        let cpu = places.cpu.join(&name);
+        let memory = places.memory.join(&name);
         let group = Self { version: places.version, cpu, memory, cpu_share, journal };
         for at in group.directories() {
             group.journal.will(&undo(at)).context("writing the undo journal")?;

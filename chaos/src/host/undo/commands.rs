@@ -125,7 +125,8 @@ mod tests {
             let command = ["sh", "-c", &format!("echo >> {}", root.join(name).display())].map(str::to_owned).to_vec();
             UndoCommand { what: format!("the pause of node {name}"), command }
         };
-        let (known, strange) = (recall("1"), recall("2"));
+        let known = recall("1");
+        let strange = recall("2");
         journal.will(&Undo::Recall(known.clone())).unwrap();
         journal.will(&Undo::Recall(strange.clone())).unwrap();
         let confirmed = ConfirmedCommands::from_iter([known.command.clone()]);

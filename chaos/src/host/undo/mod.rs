@@ -199,7 +199,8 @@ mod tests {
 
     #[test]
     fn run_name_is_unique_and_fits_an_interface_name() {
-        let (one, other) = (name_of(Path::new("/runs/one")), name_of(Path::new("/runs/other")));
+        let one = name_of(Path::new("/runs/one"));
+        let other = name_of(Path::new("/runs/other"));
         assert!(one != other && one.len() <= 15 && other.len() <= 15, "{one} {other}");
     }
 
@@ -208,7 +209,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let sleep = || sleep_in(folder.path());
-        let (mut left_behind, mut not_ours) = (sleep(), sleep());
+        let mut left_behind = sleep();
+        let mut not_ours = sleep();
         let undo = |child: &Child| Undo::Kill(ProcessIdentity::of(child.id()).unwrap());
         journal.will(&undo(&left_behind)).unwrap();
         journal.will(&undo(&not_ours)).unwrap();
@@ -243,9 +245,11 @@ mod tests {
         if !cfg!(target_os = "linux") {
             return;
         }
-        let (folder, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let elsewhere = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
-        let (mut in_folder, mut other) = (sleep_in(&root), sleep_in(elsewhere.path()));
+        let mut in_folder = sleep_in(&root);
+        let mut other = sleep_in(elsewhere.path());
         let soon = Duration::from_millis(50);
         let error = process::kill(&ProcessIdentity::of(other.id()).unwrap(), &root, soon).unwrap_err();
         assert!(error.to_string().contains("does not appear to belong to the run"), "{error}");
@@ -296,8 +300,11 @@ mod tests {
     fn steps_sort_in_execution_order() {
         let at = PathBuf::from("/run");
         let kill = Undo::Kill(ProcessIdentity { pid: 7, started: None });
-        let (unmount, namespaces) = (Undo::Unmount { at: at.clone() }, Undo::Namespaces { link: "drill".into() });
-        let (group, discard, thaw) = (Undo::Group { at: at.clone() }, Undo::Discard { at: at.clone() }, Undo::Thaw { at });
+        let unmount = Undo::Unmount { at: at.clone() };
+        let namespaces = Undo::Namespaces { link: "drill".into() };
+        let group = Undo::Group { at: at.clone() };
+        let discard = Undo::Discard { at: at.clone() };
+        let thaw = Undo::Thaw { at };
         let mut undos = [group.clone(), namespaces.clone(), unmount.clone(), discard.clone(), kill.clone(), thaw.clone()];
         undos.sort();
         assert_eq!(undos, [thaw, kill, discard, unmount, namespaces, group]);

@@ -68,7 +68,8 @@ pub(crate) fn mount_table() -> io::Result<Vec<Mount>> {
 /// proc_pid_mountinfo(5): root and mount point are fields 4 and 5, type and options stand behind a hyphen.
 fn mount(line: &[u8]) -> Option<Mount> {
     let mut words = line.split(|byte| *byte == b' ').map(unescaped);
-    let (root, at) = (path(words.nth(3)?), path(words.next()?));
+    let root = path(words.nth(3)?);
+    let at = path(words.next()?);
     let mut behind = words.skip_while(|word| word != b"-").skip(1);
     let mut text = |nth| behind.nth(nth).map(|word| String::from_utf8_lossy(&word).into_owned());
     Some(Mount { at, root, kind: text(0)?, options: text(1)? })

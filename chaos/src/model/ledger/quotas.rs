@@ -82,7 +82,9 @@ impl Quotas {
 
 impl Ledger {
     pub(in crate::model) fn set_quota(&mut self, place: Place, request: &SetQuotaRequest) -> Reply {
-        let (portal, terms, quotas) = (request.portal.as_str(), request.terms.unwrap_or_default(), &mut self.quotas);
+        let portal = request.portal.as_str();
+        let terms = request.terms.unwrap_or_default();
+        let quotas = &mut self.quotas;
         if let Some((_, set)) = quotas.terms.get(portal).filter(|(there, _)| *there == terms) {
             return replay(*set, Answer::PolicySet);
         }
@@ -161,7 +163,8 @@ mod tests {
 
     #[test]
     fn own_limits_outrank_the_default_and_versions_are_consecutive() {
-        let (nothing, unlimited) = ([Some(Limit::Stamps(0)); 2], Some(Limit::Unlimited(true)));
+        let nothing = [Some(Limit::Stamps(0)); 2];
+        let unlimited = Some(Limit::Unlimited(true));
         check(&[
             (0, set("", 2, nothing), "QUOTA_STALE"),
             (0, set("", 1, nothing), "PolicySet"),

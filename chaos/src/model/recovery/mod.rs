@@ -217,13 +217,16 @@ impl Ledger {
     /// The transfer settles the refund, or voids the order again, or else is a reversal.
     fn record_lost_payout(&mut self, place: Place, payout: &RecordLostPayoutRequest) -> Reply {
         let id = PaymentName { gateway: payout.gateway.as_str().into(), payment_id: payout.payment_id.as_str().into() };
-        let (amount_idr, reference) = (payout.amount_idr, Text::from(payout.reference.as_str()));
+        let amount_idr = payout.amount_idr;
+        let reference = Text::from(payout.reference.as_str());
         let Some((name, payment)) = self.find_payment(&id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
-        let (name, order) = (name.clone(), payment.order);
+        let name = name.clone();
+        let order = payment.order;
         if self.failure(&name, &reference).is_some() {
             return refused(place, "TRANSFER_FAILED", vec![]);
         }
-        let (is_new, refund) = (!self.has_reversal(&name, &reference), self.refunds.get(&name));
+        let is_new = !self.has_reversal(&name, &reference);
+        let refund = self.refunds.get(&name);
         let is_refund = refund.is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
             || self.progress(&name).parts.iter().any(|part| part.reference == reference);
         // With a refund of another amount, more would be due after the void than the transfer paid.
@@ -243,7 +246,8 @@ impl Ledger {
             let reply = self.settle_refund_now(place, &name, amount_idr, &reference);
             (reply, Request::SettleRefund { payment: name, amount_idr, reference })
         } else {
-            let (kind, amount) = (ReversalKind::Refund, ReversedAmount::Part(amount_idr));
+            let kind = ReversalKind::Refund;
+            let amount = ReversedAmount::Part(amount_idr);
             let reply = self.reverse_payment(place, &name, &reference, kind, amount);
             (reply, Request::ReversePayment { payment: name, reference, kind, amount })
         };

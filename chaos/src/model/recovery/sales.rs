@@ -17,11 +17,15 @@ impl Ledger {
     pub(super) fn restore_sale(&mut self, place: Place, sale: &LostSale) -> Option<Reply> {
         let report = wire::record_payment(sale.payment.as_ref()?)?;
         let Request::RecordPayment { payment: name, order: id, amount_idr, details } = &report else { return None };
-        let (id, details) = (*id, details.as_deref().cloned().unwrap_or_default());
+        let id = *id;
+        let details = details.as_deref().cloned().unwrap_or_default();
         let range = sale.serials.as_ref()?;
-        let (code, first, quantity) = (series_code(&range.series_code)?, range.first_number, range.quantity);
+        let code = series_code(&range.series_code)?;
+        let first = range.first_number;
+        let quantity = range.quantity;
         let Some(series) = self.series.get(&code) else { return Some(refused(place, "SERIES_UNKNOWN", vec![])) };
-        let (known, account) = (self.orders.get(&id), sale.account_id.as_str());
+        let known = self.orders.get(&id);
+        let account = sale.account_id.as_str();
         match known {
             None if account.is_empty() => return Some(refused(place, "ORDER_UNKNOWN", vec![])),
             Some(order) if !account.is_empty() && *order.account != *account => return Some(conflict(place)),

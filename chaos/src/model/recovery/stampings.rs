@@ -75,7 +75,8 @@ impl Ledger {
 
     /// Returns `None` if the command is malformed.
     pub(super) fn restore_stamping(&mut self, place: Place, lost: &LostStamping) -> Option<Reply> {
-        let (id, document) = (order_id(&lost.order_id)?, wire::digest(&lost.document_sha256)?);
+        let id = order_id(&lost.order_id)?;
+        let document = wire::digest(&lost.document_sha256)?;
         let serial @ (code, number) = (series_code(&lost.series_code)?, lost.number);
         if !self.series.contains_key(&code) {
             return Some(refused(place, "SERIES_UNKNOWN", vec![]));

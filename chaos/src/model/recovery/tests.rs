@@ -45,7 +45,9 @@ fn sale(order: u8, first_number: u64) -> LoggedCommand {
 }
 
 fn stamping(order: u8, document: u8, number: u64) -> LoggedCommand {
-    let (order_id, document_sha256, series_code) = (order_text([order; 16]), vec![document; 32], series_text(SERIES));
+    let order_id = order_text([order; 16]);
+    let document_sha256 = vec![document; 32];
+    let series_code = series_text(SERIES);
     recovery(Command::RestoreStamping(LostStamping {
         order_id,
         document_sha256,
@@ -60,7 +62,9 @@ fn reapply(payment_id: &str) -> LoggedCommand {
 }
 
 fn payout(payment_id: &str, amount_idr: i64) -> LoggedCommand {
-    let (gateway, payment_id, reference) = ("g".into(), payment_id.into(), "back".into());
+    let gateway = "g".into();
+    let payment_id = payment_id.into();
+    let reference = "back".into();
     recovery(Command::RecordLostPayout(RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference }))
 }
 

@@ -120,7 +120,8 @@ impl Ledger {
     }
 
     pub(super) fn defer(&mut self, place: Place, name: &PaymentName, defer: &Defer) -> Decided {
-        let (stored, obstacle) = (self.progress(name).obstacle.as_str(), defer.obstacle.as_str());
+        let stored = self.progress(name).obstacle.as_str();
+        let obstacle = defer.obstacle.as_str();
         if stored == obstacle {
             return Ok(replay(place, Answer::StepTaken));
         }
@@ -155,7 +156,8 @@ impl Ledger {
     }
 
     pub(super) fn resend(&mut self, place: Place, name: &PaymentName, Resend { number, sends }: Resend) -> Decided {
-        let (attempt, refund) = (self.progress(name).attempt_in("open", number).ok_or(STALE)?, &self.refunds[name]);
+        let attempt = self.progress(name).attempt_in("open", number).ok_or(STALE)?;
+        let refund = &self.refunds[name];
         let is_still_due = refund.settled.is_none() && refund.amount_idr == attempt.amount_idr;
         if !is_still_due || attempt.sends != sends || !attempt.reference.is_empty() {
             return Err(STALE);
@@ -177,7 +179,8 @@ impl Ledger {
     }
 
     pub(super) fn accept(&mut self, place: Place, name: &PaymentName, accept: &Accept) -> Decided {
-        let (&Accept { number, link, amount_idr, .. }, reference) = (accept, Text::from(accept.reference.as_str()));
+        let &Accept { number, link, amount_idr, .. } = accept;
+        let reference = Text::from(accept.reference.as_str());
         if self.failure(name, &reference).is_some() {
             return Err("TRANSFER_FAILED");
         }
@@ -198,7 +201,8 @@ impl Ledger {
     }
 
     pub(super) fn fail_attempt(&mut self, place: Place, name: &PaymentName, fail: &Fail) -> Decided {
-        let (progress, reference) = (self.progress(name), fail.reference.as_str());
+        let progress = self.progress(name);
+        let reference = fail.reference.as_str();
         if progress.attempt_in("failed", fail.number).is_some() {
             return Ok(replay(place, Answer::StepTaken));
         }
@@ -265,7 +269,8 @@ impl Ledger {
         if let Some(reply) = self.repeated_settlement(place, name, amount_idr, reference) {
             return reply;
         }
-        let (due_idr, known_links) = (self.refunds[name].due_idr(), self.paid_links(name).len());
+        let due_idr = self.refunds[name].due_idr();
+        let known_links = self.paid_links(name).len();
         if !self.paid_links(name).contains(reference) {
             self.payouts.paid_links.entry(name.clone()).or_default().push(reference.clone());
         }

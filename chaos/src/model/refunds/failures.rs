@@ -77,7 +77,8 @@ impl Ledger {
         if self.failures(name).len() >= if is_known { FAILURES_MAX } else { UNKNOWN_FAILURES_MAX } {
             return Err("TRANSFERS_FULL");
         }
-        let (before, withdrawn_before_idr) = (self.balance(name), withdrawn_idr(&self.payments[name].reversals));
+        let before = self.balance(name);
+        let withdrawn_before_idr = withdrawn_idr(&self.payments[name].reversals);
         let failure = self.undo_transfer(place, name, reference);
         self.totals.reversed_idr += withdrawn_idr(&self.payments[name].reversals) - withdrawn_before_idr;
         self.rebalance(name, before);
@@ -173,7 +174,8 @@ impl Ledger {
         let refund = self.refunds.get_mut(name).expect("added above");
         self.totals.refund_due_idr += due_idr - refund.due_idr();
         self.totals.refunded_idr += paid_idr - (refund.total_idr() - refund.due_idr());
-        (refund.amount_idr, refund.returned_idr) = (due_idr, paid_idr);
+        refund.amount_idr = due_idr;
+        refund.returned_idr = paid_idr;
         if refund.settled.take().is_some() {
             refund.due.place = place;
             self.refunds_due.insert(place, name.clone());

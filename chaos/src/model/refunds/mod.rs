@@ -107,7 +107,8 @@ impl Ledger {
 
     fn claim(&mut self, place: Place, name: &PaymentName, batch: &str) -> Decided {
         self.check_due(name)?;
-        let (progress, amount_idr) = (self.progress(name), self.refunds[name].amount_idr);
+        let progress = self.progress(name);
+        let amount_idr = self.refunds[name].amount_idr;
         let is_own =
             |claim: &&Claim| claim.batch == batch && claim.amount_idr == amount_idr && progress.open_attempt().is_none();
         let own = progress.claim.as_ref().filter(is_own);
@@ -156,8 +157,11 @@ impl Ledger {
         if let Some((obstacle, _)) = self.hold_on_payout(name) {
             return (RefundPayer::Nobody, obstacle);
         }
-        let (refund, progress, policy) = (&self.refunds[name], self.progress(name), &self.payouts.policy);
-        let (stored, has_order) = (progress.obstacle.as_str(), refund.reason != RefundReason::OrderUnknown);
+        let refund = &self.refunds[name];
+        let progress = self.progress(name);
+        let policy = &self.payouts.policy;
+        let stored = progress.obstacle.as_str();
+        let has_order = refund.reason != RefundReason::OrderUnknown;
         let link_payer = if policy.payout_links && has_order { RefundPayer::Portal } else { RefundPayer::Clerk };
         let rules = [
             (FOR_A_CLERK.contains(&stored), RefundPayer::Clerk, stored),

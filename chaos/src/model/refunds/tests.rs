@@ -240,7 +240,8 @@ fn abandoned_attempt_that_pays_after_a_clerk_is_a_loss() {
 #[test]
 fn claim_has_one_batch_and_a_bounce_stays_with_the_clerk() {
     let mut story = Story::due();
-    let (unclaim, retry) = (|batch: &str| step(RefundStep::Unclaim(batch.into())), || step(RefundStep::Retry(Retry {})));
+    let unclaim = |batch: &str| step(RefundStep::Unclaim(batch.into()));
+    let retry = || step(RefundStep::Retry(Retry {}));
     story.runs(&[
         (claim("a"), "done"),
         (claim("a"), "again"),

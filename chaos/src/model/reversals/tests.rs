@@ -46,7 +46,8 @@ fn run(requests: &[Request]) -> (LedgerTotals, String) {
     let series = *b"A24";
     let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10_000, payment_window_ms: 1 };
     let place = Request::PlaceOrder { order: ORDER, account: "a".into(), series, quantity: 3 };
-    let (mut ledger, mut last) = (Ledger::default(), String::new());
+    let mut ledger = Ledger::default();
+    let mut last = String::new();
     for (log_index, request) in (1..).zip([open, place].iter().chain(requests)) {
         let reply = ledger.apply(Place { log_index, offset: 0 }, 0, &LoggedCommand::Client(request.clone()));
         assert_eq!(ledger.totals.unaccounted_idr(), 0, "{request:?}");
@@ -92,7 +93,8 @@ fn money_goes_to_the_refund_then_stamps_then_held_money_then_the_fee() {
 
 #[test]
 fn repeats_and_refusals_follow_the_protocol() {
-    let (paid, part) = (|| pay(34_000, 4_000), || back("a", Refund, Part(10_000)));
+    let paid = || pay(34_000, 4_000);
+    let part = || back("a", Refund, Part(10_000));
     let linked =
         |id, other: &str| pay_as(id, 30_000, PaymentDetails { other_ids: vec![other.into()], ..PaymentDetails::default() });
     let uuid = "0195a3c2-7b1e-7c3d-9f00-5a6b7c8d9e0f";

@@ -78,7 +78,8 @@ impl Rehearsal<'_> {
 
     async fn restore_and_lose(&self, source: &RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
         let spare = self.cluster.spare()?;
-        let (nodes, first) = (spare.nodes(), spare.of(self.first_node()));
+        let nodes = spare.nodes();
+        let first = spare.of(self.first_node());
         nodes.iter().try_for_each(|node| node.use_new_storage(Storage::Spare))?;
         self.cluster.restore(first, source, &RestoreTerms::default()).await?;
         form_restored(nodes, first).await?;

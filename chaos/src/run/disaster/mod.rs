@@ -84,7 +84,9 @@ impl Rehearsal<'_> {
         let (mut remains, exported) = self.lose_old_cluster(collectors, &mut notes).await?;
         let (restored, ()) = tokio::join!(self.restore(&mut remains.source, &mut notes), self.wait_out_old_responses());
         let (Restored { announced, bases }, floors) = restored?;
-        let (first, kept_through, restored_ns) = (self.first_node(), announced.kept_through, self.recorder().now_ns());
+        let first = self.first_node();
+        let kept_through = announced.kept_through;
+        let restored_ns = self.recorder().now_ns();
         form_restored(self.cluster.nodes(), first).await?;
         let (head, entries) =
             patiently(|| audit::restore_entries(first, kept_through)).await.context("reading the restore's audit records")?;
@@ -158,7 +160,8 @@ impl Rehearsal<'_> {
     }
 
     fn record(&self, stage: FaultStage, node: &Node) -> anyhow::Result<()> {
-        let (at_ns, kind) = (self.recorder().now_ns(), self.disaster.kind.name().into());
+        let at_ns = self.recorder().now_ns();
+        let kind = self.disaster.kind.name().into();
         let event = FaultEvent { at_ns, fault: self.fault, stage, kind, node: node.id(), role: NodeRole::Unknown, term: 0 };
         Ok(self.recorder().record(Record::Fault(event))?)
     }
@@ -199,7 +202,8 @@ impl Rehearsal<'_> {
 
     /// Stops the largest minority in order, so that each survivor keeps what it has applied.
     async fn stop_minority(&self, nodes: &[&Node]) -> anyhow::Result<Remains> {
-        let (mut directories, mut index) = (Vec::new(), 0);
+        let mut directories = Vec::new();
+        let mut index = 0;
         for node in &nodes[..(nodes.len() - 1) / 2] {
             index = index.max(read_index(node).await?);
             ensure!(node.stop()?, "node {} has exited", node.id());

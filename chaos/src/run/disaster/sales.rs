@@ -25,7 +25,8 @@ use crate::scenario::{Scenario, Series};
 /// Some of the orders that await their payment.
 pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
     let listed = read_patiently(node, |mut admin| async move {
-        let (page_size, states) = (limits::SPARE_OPEN_ORDERS_MAX, vec![OrderState::AwaitingPayment.into()]);
+        let page_size = limits::SPARE_OPEN_ORDERS_MAX;
+        let states = vec![OrderState::AwaitingPayment.into()];
         admin.list_orders(ListOrdersRequest { page_size, states, ..ListOrdersRequest::default() }).await
     });
     Ok(listed.await.context("listing the open orders")?.orders)
@@ -84,7 +85,9 @@ impl<'a> Seller<'a> {
 
     /// Pays an old order, and places and pays a new one.
     async fn take_turn(&mut self) {
-        let (turn, nodes, open_orders) = (self.turns, self.nodes, self.open_orders);
+        let turn = self.turns;
+        let nodes = self.nodes;
+        let open_orders = self.open_orders;
         self.turns += 1;
         let node = &nodes[turn % nodes.len()];
         if let Some(order) = open_orders.get(turn % open_orders.len().max(1)) {
@@ -92,7 +95,8 @@ impl<'a> Seller<'a> {
         }
         // No buyer of the load has such an id.
         let order_id = order_text((u128::MAX - turn as u128).to_be_bytes());
-        let (account_id, series_code) = (self.account.clone(), self.series.code.clone());
+        let account_id = self.account.clone();
+        let series_code = self.series.code.clone();
         let request = PlaceOrderRequest { order_id: order_id.clone(), account_id, series_code, quantity: 1 };
         let address = node.address();
         let mut portal = issuance_client(&address.client, &address.door.in_role(Role::Portal));
@@ -102,7 +106,9 @@ impl<'a> Seller<'a> {
     }
 
     async fn pay(&mut self, node: &Node, order: &str, amount_idr: i64) {
-        let (gateway, payment_id, order_id) = ("midtrans".to_owned(), format!("spare-{order}"), order.to_owned());
+        let gateway = "midtrans".to_owned();
+        let payment_id = format!("spare-{order}");
+        let order_id = order.to_owned();
         let request = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, ..RecordPaymentRequest::default() };
         let address = node.address();
         let mut gateway = issuance_client(&address.client, &address.door.in_role(Role::Clerk));
@@ -111,8 +117,10 @@ impl<'a> Seller<'a> {
         let is_after_halt = self.facts.halted && receipt.is_some_and(|receipt| !receipt.replayed);
         // A repeated payment shows the same serials.
         if self.facts.sales.iter().all(|sale| sale.order != order) {
-            let (first_number, end_number) = (serials.first_number, serials.first_number + u64::from(serials.quantity));
-            let (order, series) = (order.to_owned(), serials.series_code);
+            let first_number = serials.first_number;
+            let end_number = serials.first_number + u64::from(serials.quantity);
+            let order = order.to_owned();
+            let series = serials.series_code;
             self.facts.sales.push(SpareSale { order, series, first_number, end_number, is_after_halt });
         }
     }

@@ -21,7 +21,8 @@ struct Operator<'a> {
 
 impl Rehearsal<'_> {
     pub(super) async fn take_steps(&self, kept_through: u64, steps: &mut Vec<RecoveryStep>) -> anyhow::Result<()> {
-        let (market, root) = (self.market, self.folder.root().canonicalize()?);
+        let market = self.market;
+        let root = self.folder.root().canonicalize()?;
         let commands = self.cluster.member_commands().context("a disaster needs nodes that the tool started")?;
         let transcript = File::create(root.join("recovery.txt")).context("creating recovery.txt")?;
         let mut operator = Operator { commands, transcript, steps };

@@ -84,7 +84,8 @@ impl Consent {
     /// # Errors
     /// The cluster is not healthy, or the name is missing or wrong.
     pub fn admit(&self, health: &Health, plan: &str) -> Result<(), NotStarted> {
-        let (name, problems) = (health.cluster_name(), health.problems());
+        let name = health.cluster_name();
+        let problems = health.problems();
         if !problems.is_empty() && !self.allow_unhealthy {
             let problems = problems.join("; ");
             let reason = format!("the cluster is not healthy: {problems}. See `stampede health`, or pass --allow-unhealthy");

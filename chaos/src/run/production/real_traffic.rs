@@ -25,13 +25,15 @@ const FAST: &str = "1.0";
 pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
     let mut guard = Guard { limit, last: BTreeMap::new(), suffering: None };
     let client = |address: NodeAddress| (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)));
-    let (mut nodes, mut seen_at): (Vec<_>, _) = (cluster.addresses().into_iter().map(client).collect(), Instant::now());
+    let mut nodes: Vec<_> = cluster.addresses().into_iter().map(client).collect();
+    let mut seen_at = Instant::now();
     loop {
         let read = nodes.iter_mut().map(async |(node, support)| {
             let metrics = timeout(limits::GUARD_INTERVAL, support.get_metrics(GetMetricsRequest {})).await.ok()?.ok()?;
             Some((*node, Calls::of(&metrics.get_ref().page)))
         });
-        let (counted, now) = (join_all(read).await.into_iter().flatten().collect::<Vec<_>>(), Instant::now());
+        let counted = join_all(read).await.into_iter().flatten().collect::<Vec<_>>();
+        let now = Instant::now();
         if !counted.is_empty() {
             seen_at = now;
         } else if now - seen_at >= limit.lasts.get() {
@@ -54,9 +56,13 @@ struct Calls {
 
 impl Calls {
     fn of(page: &str) -> Self {
-        let (mut calls, mut timed, mut fast, mut refused) = (Self::default(), 0, 0, 0);
+        let mut calls = Self::default();
+        let mut timed = 0;
+        let mut fast = 0;
+        let mut refused = 0;
         for sample in samples(page) {
-            let (count, has) = (sample.value, |label: &str, value: &str| sample.label(label) == Some(value));
+            let count = sample.value;
+            let has = |label: &str, value: &str| sample.label(label) == Some(value);
             let is_call = has("grpc_type", "unary") && has("grpc_service", "stampede.v1.IssuanceService");
             let mut add = |has_failed: bool| {
                 calls.all += count;
@@ -105,7 +111,8 @@ impl Guard {
             return None;
         }
         let (since, bad_sum, all_sum) = self.suffering.get_or_insert((now, 0, 0));
-        (*bad_sum, *all_sum) = (*bad_sum + bad, *all_sum + all);
+        *bad_sum = *bad_sum + bad;
+        *all_sum = *all_sum + all;
         let RealTraffic { failing, lasts } = self.limit;
         (now - *since >= lasts.get()).then(|| {
             format!(
@@ -142,7 +149,8 @@ mod tests {
     /// Returns the second at which the guard trips, given each second's failed calls out of 10.
     fn trips_at(failures: &[u64]) -> Option<usize> {
         let mut guard = Guard { limit: RealTraffic::default(), last: BTreeMap::new(), suffering: None };
-        let (start, mut calls) = (Instant::now(), Calls { all: 500, failed: 400, slow: 0 });
+        let start = Instant::now();
+        let mut calls = Calls { all: 500, failed: 400, slow: 0 };
         (0..).zip(failures).position(|(second, failed)| {
             calls = Calls { all: calls.all + 10, failed: calls.failed + failed, slow: 0 };
             guard.observe(vec![(1, calls)], start + Duration::from_secs(second)).is_some()

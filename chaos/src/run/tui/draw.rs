@@ -216,7 +216,8 @@ fn newest<T: Copy>(values: impl DoubleEndedIterator<Item = T>, area: Rect) -> Ve
 
 fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let values = &model.traffic.issued_per_s;
-    let (now, max) = (values.back().copied().unwrap_or_default(), values.iter().max().copied().unwrap_or_default());
+    let now = values.back().copied().unwrap_or_default();
+    let max = values.iter().max().copied().unwrap_or_default();
     let block = panel(format!("orders/s {now}, 1-min peak {max}"));
     let curve = Sparkline::default().block(block).style(paint.good()).data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);

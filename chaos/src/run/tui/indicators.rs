@@ -89,7 +89,8 @@ impl Leaders {
     }
 
     fn observe_node(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
-        let (term, member) = (status.term, status.node_id);
+        let term = status.term;
+        let member = status.node_id;
         // An uninitialised node has no term. Its disk may have been wiped.
         if status.role() == NodeRole::Uninitialized {
             return None;
@@ -134,7 +135,8 @@ impl Digests {
     fn observe(&mut self, statuses: &Statuses) -> Option<String> {
         let mut differ = None;
         for (node, status) in statuses {
-            let (index, digest) = (status.applied_index, &status.digest);
+            let index = status.applied_index;
+            let digest = &status.digest;
             // A node that has applied nothing yet has no digest to show.
             if digest.is_empty() || index == 0 {
                 continue;
@@ -280,7 +282,8 @@ mod tests {
         let says = |node_id, term, role: NodeRole| {
             vec![(3, GetStatusResponse { node_id, term, role: role.into(), ..GetStatusResponse::default() })]
         };
-        let (was, waits) = (says(3, 5, NodeRole::Leader), says(3, 0, NodeRole::Uninitialized));
+        let was = says(3, 5, NodeRole::Leader);
+        let waits = says(3, 0, NodeRole::Uninitialized);
         let held = [was.clone(), waits, says(4, 1, NodeRole::Learner), says(4, 6, NodeRole::Leader)];
         assert!(matches!(after("V16", &held), IndicatorState::Held(_)));
         assert!(matches!(after("V16", &[was, says(3, 4, NodeRole::Follower)]), IndicatorState::Broken { .. }));

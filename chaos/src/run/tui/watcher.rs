@@ -198,7 +198,9 @@ fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
         let since = events.iter().map(|event| event.at_ns).min().map(Duration::from_nanos).unwrap_or_default();
         let is_effective = events.iter().any(|event| event.stage == FaultStage::Effective);
-        let (fault, kind, nodes) = (first.fault, &first.kind, nodes.join(", "));
+        let fault = first.fault;
+        let kind = &first.kind;
+        let nodes = nodes.join(", ");
         let length = at.saturating_sub(since).as_secs_f64();
         let state = if is_effective { "effective" } else { "no effect yet" };
         Some(format!("{fault} {kind} on {nodes}, {length:.1} s, {state}"))

@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn invalid_disaster_is_refused_by_key() {
         let (_, text) = Scenario::load("lose-majority").unwrap();
-        let (floors, successors) = ("floors = [\"EM1\"]", "successors.EM2 = \"EN2\"");
+        let floors = "floors = [\"EM1\"]";
+        let successors = "successors.EM2 = \"EN2\"";
         for (from, to, expected) in [
             ("nodes = 3", "nodes = 2", "lose-majority needs a cluster of at least 3"),
             ("lag = \"1500ms\"", "lag = \"0s\"", "disaster.lag must be"),

@@ -95,7 +95,8 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(after_issue <= Share::WHOLE, "traffic.shares: void and stamp together must be at most 100%");
     if let Some(policy) = &traffic.policy {
         check_range("traffic.policy.void_refund_percent", policy.void_refund_percent, 1, 100)?;
-        let (key, least) = ("traffic.policy.void_window", Duration::from_secs(1));
+        let key = "traffic.policy.void_window";
+        let least = Duration::from_secs(1);
         check_span_range(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
     }
     check_series(scenario)?;
@@ -120,7 +121,8 @@ fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
-    let (prefill, first) = (scenario.traffic.prefill, &scenario.traffic.series[0]);
+    let prefill = scenario.traffic.prefill;
+    let first = &scenario.traffic.series[0];
     check_range("traffic.prefill", prefill, 0, limits::PREFILL_ORDERS_MAX)?;
     ensure!(
         u64::from(prefill) < first.capacity,
@@ -215,7 +217,8 @@ fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
-    let (traffic, shares) = (&scenario.traffic, &scenario.traffic.shares);
+    let traffic = &scenario.traffic;
+    let shares = &scenario.traffic.shares;
     if let Some(span) = traffic.notice_retry_max {
         check_span_range("traffic.notice_retry_max", span, Duration::from_millis(1), limits::DELAY_MAX)?;
     }
@@ -237,7 +240,8 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
     let count = |faults: &dyn Fn(&&RandomFaults) -> bool| random.iter().filter(faults).map(|one| one.count).sum::<u32>();
     let beside = count(&|one| one.beside);
     for one in random.iter().filter(|one| one.beside) {
-        let (name, suitable) = (one.kind.name(), count(&|host| !host.beside && one.kind.can_be_beside(host.kind)));
+        let name = one.kind.name();
+        let suitable = count(&|host| !host.beside && one.kind.can_be_beside(host.kind));
         ensure!(
             suitable >= beside,
             "faults.random.beside: each of {beside} faults needs its own host, but only {suitable} can overlap with {name}"
@@ -262,7 +266,8 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
         check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
         check_span_range("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_FAULT_MAX)?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
-        let (name, group) = (one.kind.name(), one.kind.effect().means());
+        let name = one.kind.name();
+        let group = one.kind.effect().means();
         let other = when.faults[..at].iter().find(|other| other.kind.effect().means() == group);
         ensure!(
             other.is_none(),
@@ -288,7 +293,8 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
 }
 
 fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
-    let (guards, nodes) = (&scenario.guards, scenario.cluster.nodes);
+    let guards = &scenario.guards;
+    let nodes = scenario.cluster.nodes;
     // A guard shorter than the run itself, with the longest possible delays, would stop every run.
     let length = scenario.traffic_length() + scenario.stay_max();
     check_span_range("guards.wall_time", guards.wall_time, length, limits::WALL_TIME_MAX)?;
@@ -303,7 +309,9 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Parameters) -> anyhow::Result<()> {
-    let (nodes, least, name) = (scenario.cluster.nodes, kind.nodes_min(), kind.name());
+    let nodes = scenario.cluster.nodes;
+    let least = kind.nodes_min();
+    let name = kind.name();
     ensure!(nodes >= least, "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}");
     parameters::check(key, scenario, kind, parameters)
 }

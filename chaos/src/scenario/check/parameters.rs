@@ -16,7 +16,8 @@ enum Presence {
 
 pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Parameters) -> anyhow::Result<()> {
     check_back_end(key, scenario.network.back_end, kind)?;
-    let (name, effect) = (kind.name(), kind.effect());
+    let name = kind.name();
+    let effect = kind.effect();
     ensure!(
         effect != FaultEffect::LosesDisks || !scenario.needs_network(),
         "{key}: {name} cannot be combined with network faults or network.back_end, which link only the initial members"
@@ -87,7 +88,8 @@ const fn affects_packets(effect: FaultEffect) -> bool {
 }
 
 fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
-    let (name, effect) = (kind.name(), kind.effect());
+    let name = kind.name();
+    let effect = kind.effect();
     let can = match back_end {
         // The switch sees packets, not connections.
         BackEnd::Switch => effect != FaultEffect::Resets,

@@ -27,7 +27,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         check_range("refunds.daily_cap_idr", cap_idr.into(), least_idr, u32::MAX.into())?;
     }
     for mishap in [Mishap::LostRequest, Mishap::FailedTransfer, Mishap::Bounce, Mishap::ExpiredLink] {
-        let (name, share) = (mishap.name(), refunds.share_of(mishap));
+        let name = mishap.name();
+        let share = refunds.share_of(mishap);
         ensure!(share <= Share::from_percent(50), "refunds.shares.{name} must be at most 50%, but is {share}");
     }
     if let Some(key) = traffic.key_of_incidents() {

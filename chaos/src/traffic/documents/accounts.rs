@@ -61,7 +61,8 @@ impl AccountBuyer {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number.into());
         let account: Text = format!("{}{ACCOUNT_MARK}{number}", scenario.cluster.account_prefix()).into();
-        let (now_ms, first) = (epoch_ms + market.client.recorder().now_ns() / 1_000_000, &scenario.traffic.series[0]);
+        let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
+        let first = &scenario.traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
         let purchases = [1, 2].map(|charge: u32| {
             let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
@@ -105,8 +106,10 @@ impl AccountBuyer {
 
     /// Places both orders in one batch, and repeats each alone. Returns whether both are placed.
     async fn place_orders(&self) -> Result<bool, HistoryClosed> {
-        let (client, requests) = (&self.market.client, self.purchases.clone().map(|(place, _)| place));
-        let (session, intended_ns) = (self.market.provider.session(), client.recorder().now_ns());
+        let client = &self.market.client;
+        let requests = self.purchases.clone().map(|(place, _)| place);
+        let session = self.market.provider.session();
+        let intended_ns = client.recorder().now_ns();
         let node = client.node_ids().nth(session as usize % client.node_ids().len()).expect("the index is in range");
         let batch = BatchCall { session, intended_ns, node, purpose: Purpose::Traffic, requests: &requests };
         client.send_batch(batch, |_, _, _| None).await?;
@@ -140,13 +143,16 @@ impl AccountBuyer {
     }
 
     async fn read_balance(&mut self) -> Result<(), HistoryClosed> {
-        let (account, consistency) = (self.account.clone(), consistency(self.rng.random_ratio(1, 4)));
+        let account = self.account.clone();
+        let consistency = consistency(self.rng.random_ratio(1, 4));
         self.query(Query::GetBalance { account, consistency }).await?;
         self.query(Query::GetStock { consistency }).await.map(drop)
     }
 
     async fn read_lists(&mut self, document: Digest) -> Result<(), HistoryClosed> {
-        let (account, page_size, page_token) = (self.account.clone(), self.rng.random_range(1..=3), Text::new());
+        let account = self.account.clone();
+        let page_size = self.rng.random_range(1..=3);
+        let page_token = Text::new();
         let states = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]][self.rng.random_range(0..3)].clone();
         let (document, reference) = [(None, ""), (Some(document), ""), (None, "copy-2")][self.rng.random_range(0..3)];
         let reference = reference.into();
@@ -172,7 +178,8 @@ impl AccountBuyer {
         if !self.market.client.has_every_role {
             return Ok(());
         }
-        let (account, page_size) = (self.account.clone(), self.rng.random_range(1..=20));
+        let account = self.account.clone();
+        let page_size = self.rng.random_range(1..=20);
         let filter = if self.rng.random() { account.clone() } else { Text::new() };
         let reads = [
             Query::GetSales,
@@ -213,7 +220,8 @@ impl AccountBuyer {
         if !self.market.client.is_local {
             return Ok(());
         }
-        let (file, mut places) = (self.rng.random(), vec![receipt.place]);
+        let file = self.rng.random();
+        let mut places = vec![receipt.place];
         if self.market.client.has_every_role {
             let seal =
                 |document, file| Request::Document(Box::new(DocumentCall::RecordSeal { code: code.clone(), document, file }));
@@ -227,7 +235,8 @@ impl AccountBuyer {
         self.query(Query::CheckStamp { code: code.clone(), document: digest, order }).await?;
         self.query(Query::GetStampQr { code: code.clone() }).await?;
         for receipt in places.into_iter().filter_map(|place| self.market.client.receipts.of_document(place)) {
-            let (stamping, account) = (Some(Box::new((document, *series, *number))), self.account.clone());
+            let stamping = Some(Box::new((document, *series, *number)));
+            let account = self.account.clone();
             self.send(Purpose::Duplicate, Request::RedeemReceipt { order, stamping, account, receipt }).await?;
         }
         Ok(())
@@ -254,12 +263,14 @@ impl AccountBuyer {
 fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
     match (list, page) {
         (Query::ListAccountOrders { page_token, after, .. }, ReadAnswer::Orders { orders, next_page_token }) => {
-            (*page_token, *after) = (next_page_token, orders.last().map(|order| order.order).or(*after));
+            *page_token = next_page_token;
+            *after = orders.last().map(|order| order.order).or(*after);
             !page_token.is_empty()
         }
         (Query::ListAccountStamps { page_token, after, .. }, ReadAnswer::Report(report)) => {
             let Report::Stamps { mut stamps, next_page_token } = *report else { return false };
-            (*page_token, *after) = (next_page_token, stamps.pop().map(|stamp| stamp.code).or(after.take()));
+            *page_token = next_page_token;
+            *after = stamps.pop().map(|stamp| stamp.code).or(after.take());
             !page_token.is_empty()
         }
         (

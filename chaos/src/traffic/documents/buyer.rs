@@ -29,7 +29,8 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     let number = FIRST_BUYER + nth;
     let mut rng = ChaCha8Rng::seed_from_u64(traffic.seed);
     rng.set_stream(number.into());
-    let (use_case, shares) = (use_case(&traffic.terms, nth, &mut rng), traffic.terms.shares);
+    let use_case = use_case(&traffic.terms, nth, &mut rng);
+    let shares = traffic.terms.shares;
     let account = format!("{}{ACCOUNT_MARK}{number}", traffic.scenario.cluster.account_prefix());
     let mut orders = Vec::new();
     for (quantity, charge) in QUANTITIES.into_iter().zip(1..) {
@@ -56,7 +57,8 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
 
 /// The first buyers have one use case each, so that even a short run has them all.
 fn use_case(terms: &Documents, nth: u32, rng: &mut ChaCha8Rng) -> UseCase {
-    let (drawn, mut below) = (rng.random_range(0..Share::WHOLE), 0);
+    let drawn = rng.random_range(0..Share::WHOLE);
+    let mut below = 0;
     let found = terms.use_cases().nth(nth as usize).or_else(|| {
         terms.use_cases().find(|(_, share)| {
             below += share.ppm();

@@ -97,7 +97,8 @@ impl DocumentTraffic {
         let start = Instant::now();
         for nth in 0..self.scenario.document_buyers() {
             sleep_until(start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second()).await;
-            let (market, session) = (Arc::clone(&self.market), buyer::buy(Arc::clone(&self), nth));
+            let market = Arc::clone(&self.market);
+            let session = buyer::buy(Arc::clone(&self), nth);
             if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
                 self.market.gauges.shed.fetch_add(1, Ordering::Relaxed);
             }
@@ -106,7 +107,8 @@ impl DocumentTraffic {
 
     /// Sends a request until its outcome is final, and returns the file that it got, if any.
     async fn upload(&self, upload: Upload, first_sealer: usize) -> Option<Vec<u8>> {
-        let (mut backoff, mut next) = (self.backoff(first_sealer), first_sealer);
+        let mut backoff = self.backoff(first_sealer);
+        let mut next = first_sealer;
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
@@ -123,7 +125,8 @@ impl DocumentTraffic {
             return None;
         }
         if !upload.is_preview {
-            let (file, changed) = (sha256(&response.file), sha256(&[&response.file[..], b"\n"].concat()));
+            let file = sha256(&response.file);
+            let changed = sha256(&[&response.file[..], b"\n"].concat());
             self.files.lock().insert((response.code.clone(), file), changed);
             // The buyer verifies the file at once. If no node responds, the final check must do.
             drop(self.check(&response.code, file, None, false).await);
@@ -136,7 +139,8 @@ impl DocumentTraffic {
     /// # Errors
     /// No node responded to one of these calls.
     pub(crate) async fn audit(&self) -> anyhow::Result<()> {
-        let (files, accounts) = (self.files.lock().clone(), self.accounts.lock().clone());
+        let files = self.files.lock().clone();
+        let accounts = self.accounts.lock().clone();
         futures_util::stream::iter(files)
             .map(Ok)
             .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |((code, file), changed)| async move {
@@ -157,14 +161,16 @@ impl DocumentTraffic {
         let request = CheckStampRequest { code: code.to_owned(), document_sha256: changed.unwrap_or(file).to_vec() };
         let call = |node, request| async move { StampServiceClient::new(node).check_stamp(request).await };
         let response = self.read(request, call).await.with_context(|| format!("checking stamp {code}"))?;
-        let (code, file_sha256) = (code.to_owned(), file.to_vec());
+        let code = code.to_owned();
+        let file_sha256 = file.to_vec();
         self.record(Call::Check(Check { code, file_sha256, is_of_changed_copy: changed.is_some(), is_final, response }));
         Ok(())
     }
 
     async fn list(&self, account: String) -> anyhow::Result<()> {
         let call = |node, request| async move { DocumentServiceClient::new(node).list_account_stamps(request).await };
-        let (mut stamps, mut page_token) = (Vec::new(), String::new());
+        let mut stamps = Vec::new();
+        let mut page_token = String::new();
         for _ in 0..limits::STAMP_PAGES_MAX {
             // An account has at most two stamps, so only the smallest pages make a second one.
             let request =
@@ -186,7 +192,8 @@ impl DocumentTraffic {
         F: Future<Output = tonic::Result<tonic::Response<T>>>,
     {
         let mut next = self.reads.fetch_add(1, Ordering::Relaxed);
-        let (mut backoff, end) = (self.backoff(next), Instant::now() + self.scenario.bounds.known.get());
+        let mut backoff = self.backoff(next);
+        let end = Instant::now() + self.scenario.bounds.known.get();
         loop {
             let node = self.nodes[next % self.nodes.len()].clone();
             let why = match timeout(limits::SERVER_DEADLINE, call(node, request.clone())).await {

@@ -34,7 +34,8 @@ fn encrypted(rng: &mut ChaCha8Rng) -> Vec<u8> {
 
 /// `more` is added to the trailer's dictionary.
 fn with_trailer(rng: &mut ChaCha8Rng, more: &str) -> Vec<u8> {
-    let (id, pages) = (rng.random::<u128>(), rng.random_range(1..=3));
+    let id = rng.random::<u128>();
+    let pages = rng.random_range(1..=3);
     let text = format!("BT /F1 14 Tf 72 760 Td (Agreement {id:032x}) Tj ET");
     let kids: Vec<String> = (5..).take(pages).map(|number| format!("{number} 0 R")).collect();
     let mut objects = vec![
@@ -48,7 +49,8 @@ fn with_trailer(rng: &mut ChaCha8Rng, more: &str) -> Vec<u8> {
         objects.push(format!("<</Type/Page/Parent 2 0 R/Rotate {rotation}/Resources<</Font<</F1 3 0 R>>>>/Contents 4 0 R>>"));
     }
     let size = objects.len() + 1;
-    let (mut file, mut table) = ("%PDF-1.6\n".to_owned(), format!("xref\n0 {size}\n0000000000 65535 f \n"));
+    let mut file = "%PDF-1.6\n".to_owned();
+    let mut table = format!("xref\n0 {size}\n0000000000 65535 f \n");
     for (object, number) in objects.iter().zip(1..) {
         table += &format!("{:010} 00000 n \n", file.len());
         file += &format!("{number} 0 obj\n{object}\nendobj\n");

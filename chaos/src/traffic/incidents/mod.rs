@@ -28,7 +28,8 @@ pub(super) const UNARY: Transport = Transport::Unary { deadline_on_wire: false }
 impl Workload {
     /// Sends a request of the provider or a clerk, which never give up.
     pub(super) async fn insist(&self, purpose: Purpose, request: Request, way: Transport) -> Result<Outcome, HistoryClosed> {
-        let (session, intended_ns) = (self.provider.session(), self.client.recorder().now_ns());
+        let session = self.provider.session();
+        let intended_ns = self.client.recorder().now_ns();
         let first_node = usize::try_from(session).unwrap_or_default();
         self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
     }
@@ -88,7 +89,8 @@ impl Workload {
 
 /// Plays the part of an incident that comes before the buyer's payment.
 pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
-    let (charge, order) = (&buyer.payments[0], buyer.order);
+    let charge = &buyer.payments[0];
+    let order = buyer.order;
     let price_idr = charge.amount_idr - charge.fee_idr;
     let (payment, amount_idr, document) = match incident {
         Incident::SellerFault => return Ok(()),
@@ -113,7 +115,9 @@ pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &
 
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.
 pub(super) async fn after_use(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
-    let (charge, order, consistency) = (&buyer.payments[0], buyer.order, Consistency::Linearizable);
+    let charge = &buyer.payments[0];
+    let order = buyer.order;
+    let consistency = Consistency::Linearizable;
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
             let is_paid = *after_payout && market.pay_if_due(&charge.payment).await?;

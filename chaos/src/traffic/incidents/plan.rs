@@ -50,14 +50,16 @@ pub struct Reversal {
 
 impl Reversal {
     pub(super) fn report(&self, charge: &Charge) -> Request {
-        let (payment, reference) = (charge.payment.clone(), self.reference.clone());
+        let payment = charge.payment.clone();
+        let reference = self.reference.clone();
         Request::ReversePayment { payment, reference, kind: self.kind, amount: self.stated }
     }
 }
 
 /// `price_idr` is the amount of the buyer's order.
 pub(in crate::traffic) fn draw_incidents(mut buyer: Buyer, price_idr: i64, traffic: &Traffic, rng: &mut ChaCha8Rng) -> Buyer {
-    let (shares, order) = (&traffic.shares, buyer.order);
+    let shares = &traffic.shares;
+    let order = buyer.order;
     let is_right_amount = buyer.payments[0].amount_idr == price_idr;
     // A statement does not show a fee, and without an order nothing else does.
     for charge in buyer.payments.iter_mut().filter(|charge| charge.order == order) {
@@ -82,9 +84,11 @@ pub(in crate::traffic) fn draw_incidents(mut buyer: Buyer, price_idr: i64, traff
 }
 
 fn draw_incident(buyer: &mut Buyer, traffic: &Traffic, rng: &mut ChaCha8Rng) -> Option<Incident> {
-    let (shares, order) = (&traffic.shares, buyer.order);
+    let shares = &traffic.shares;
+    let order = buyer.order;
     let drawn = rng.random_range(0..Share::WHOLE);
-    let (reversal, wrong_entry) = (shares.reversal.ppm(), shares.reversal.ppm() + shares.wrong_entry.ppm());
+    let reversal = shares.reversal.ppm();
+    let wrong_entry = shares.reversal.ppm() + shares.wrong_entry.ppm();
     if drawn < reversal {
         let charge = &mut buyer.payments[0];
         let mut reversals = draw_reversals(charge, rng);

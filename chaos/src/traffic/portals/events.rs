@@ -96,7 +96,8 @@ impl PortalTraffic {
         for feed in &self.feeds {
             self.change(feed, Change::State(EndpointState::Disabled.into())).await?;
             // An event joins the failures before the cursor passes it, so the cursor is read first.
-            let (next_log_index, portal) = (self.endpoint(feed).await?.next_log_index, feed.portal.clone());
+            let next_log_index = self.endpoint(feed).await?.next_log_index;
+            let portal = feed.portal.clone();
             let listed = call!(self, list_delivery_failures, ListDeliveryFailuresRequest { portal: portal.clone() })?;
             let failures = listed.failures.into_iter().filter_map(|failure| Some(failure.event?.id)).collect();
             self.record(Seen::Progress(Progress { portal, next_log_index, failures }));
@@ -108,7 +109,8 @@ impl PortalTraffic {
     async fn read_page(&self, feed: &Feed, wait_ms: u32) -> anyhow::Result<bool> {
         let cursor = feed.cursor.lock().clone();
         let call = |node| {
-            let (cursor, page_size) = (cursor.clone(), limits::FEED_PAGE_EVENTS);
+            let cursor = cursor.clone();
+            let page_size = limits::FEED_PAGE_EVENTS;
             let request = ListEventsRequest { cursor, page_size, wait_ms, ..ListEventsRequest::default() };
             async move { EventServiceClient::new(node).list_events(request).await }
         };
@@ -144,7 +146,8 @@ impl PortalTraffic {
 
     /// Makes a change that gives the endpoint a new secret, and records that.
     async fn make_secret(&self, feed: &Feed, change: Change, overlap_ms: u32) -> anyhow::Result<()> {
-        let (log_index, portal) = (self.change(feed, change).await?, feed.portal.clone());
+        let log_index = self.change(feed, change).await?;
+        let portal = feed.portal.clone();
         let secret = call!(self, get_endpoint_secret, GetEndpointSecretRequest { portal: portal.clone() })?.secret;
         self.record(Seen::Secret(Secret { portal, secret, log_index, overlap_ms: overlap_ms.into() }));
         Ok(())
@@ -152,7 +155,8 @@ impl PortalTraffic {
 
     /// Returns the log index of the change.
     async fn change(&self, feed: &Feed, change: Change) -> anyhow::Result<u64> {
-        let (portal, version) = (feed.portal.clone(), self.endpoint(feed).await?.version + 1);
+        let portal = feed.portal.clone();
+        let version = self.endpoint(feed).await?.version + 1;
         let changed = call!(self, change_endpoint, ChangeEndpointRequest { portal, version, change: Some(change) })?;
         Ok(changed.receipt.and_then(|receipt| receipt.position).context("the response has no receipt")?.log_index)
     }

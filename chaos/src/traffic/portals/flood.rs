@@ -33,12 +33,17 @@ impl PortalTraffic {
     /// Returns once the calls in flight at the end of `time` have their responses.
     pub(super) async fn flood(&self, flood: Flood, time: Range<Instant>) -> Result<(), HistoryClosed> {
         sleep_until(time.start).await;
-        let (market, session) = (&self.market, self.market.provider.session());
-        let (nodes, placed_before): (Vec<u16>, _) =
-            (market.client.node_ids().collect(), market.gauges.placed.load(Ordering::Relaxed));
-        let (mut nodes, mut ticks) = (nodes.into_iter().cycle(), interval(limits::FLOOD_TICK));
-        let (mut in_flight, mut shed) = (FuturesUnordered::new(), Vec::<Vec<Request>>::new());
-        let (mut offered, mut decided, mut next_order) = (0, 0, FIRST_ORDER);
+        let market = &self.market;
+        let session = self.market.provider.session();
+        let nodes: Vec<u16> = market.client.node_ids().collect();
+        let placed_before = market.gauges.placed.load(Ordering::Relaxed);
+        let mut nodes = nodes.into_iter().cycle();
+        let mut ticks = interval(limits::FLOOD_TICK);
+        let mut in_flight = FuturesUnordered::new();
+        let mut shed = Vec::<Vec<Request>>::new();
+        let mut offered = 0;
+        let mut decided = 0;
+        let mut next_order = FIRST_ORDER;
         while Instant::now() < time.end {
             let of_others = market.gauges.placed.load(Ordering::Relaxed) - placed_before;
             let allowed = allowance(flood, time.start.elapsed(), decided + of_others);
@@ -64,7 +69,8 @@ impl PortalTraffic {
     }
 
     fn new_orders(&self, next: &mut u64, count: u32) -> Vec<Request> {
-        let (traffic, now_ms) = (&self.scenario.traffic, self.now_ms());
+        let traffic = &self.scenario.traffic;
+        let now_ms = self.now_ms();
         let series = traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
         let order = |number: u64| Request::PlaceOrder {
             order: Self::order_id(now_ms, number),
@@ -88,7 +94,8 @@ impl PortalTraffic {
         let client = &self.market.client;
         let call = BatchCall { session, intended_ns: client.recorder().now_ns(), node, purpose, requests: &requests };
         let results = client.send_batch(call, |_, _, _| None).await?;
-        let (mut decided, mut not_done) = (0, Vec::new());
+        let mut decided = 0;
+        let mut not_done = Vec::new();
         for (request, (_, outcome)) in requests.into_iter().zip(results) {
             match outcome {
                 Outcome::NotDone { .. } => not_done.push(request),

@@ -73,9 +73,11 @@ impl PortalTraffic {
 
     /// Runs from the start of the warm-up until the last buyer has arrived.
     pub(crate) async fn run(self: Arc<Self>) -> anyhow::Result<()> {
-        let (start, phases) = (Instant::now(), self.scenario.phases);
+        let start = Instant::now();
+        let phases = self.scenario.phases;
         let faults = start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
-        let (change_at, end) = (faults.start + phases.faults.get() / 4, faults.end + phases.settle.get());
+        let change_at = faults.start + phases.faults.get() / 4;
+        let end = faults.end + phases.settle.get();
         let (flooded, changed, read) = tokio::join!(
             OptionFuture::from(self.terms.flood.map(|flood| self.flood(flood, faults))),
             self.watch_and_change_quotas(change_at, end),

@@ -39,8 +39,8 @@ impl PortalTraffic {
     /// the stale versions in between must change nothing.
     async fn change_quotas(&self) -> anyhow::Result<()> {
         let portal = if self.terms.flood.is_some() { NOISY.to_owned() } else { portal_name(self.terms.count - 1) };
-        let (closed, halved) =
-            ([Some(stamps(0)), None], [stamps(self.terms.portal_quota / 2), Limit::Unlimited(true)].map(Some));
+        let closed = [Some(stamps(0)), None];
+        let halved = [stamps(self.terms.portal_quota / 2), Limit::Unlimited(true)].map(Some);
         self.set_default_quota().await?;
         self.set_quota(DEFAULT, 1, closed).await?;
         self.set_quota(DEFAULT, 3, closed).await?;
@@ -48,7 +48,8 @@ impl PortalTraffic {
         // The first order exceeds only the portal's quota, and the second the account's too.
         for quantity in [1, self.terms.account_quota + 1] {
             let series = series_code(&self.scenario.traffic.series[0].code).context("a series code has three characters")?;
-            let (order, account) = (Self::order_id(self.now_ms(), quantity.into()), format!("{portal}.operator").into());
+            let order = Self::order_id(self.now_ms(), quantity.into());
+            let account = format!("{portal}.operator").into();
             // A stream has no key, so the flood does not get these orders shed.
             let place = Request::PlaceOrder { order, account, series, quantity };
             self.market.insist(Purpose::Traffic, place, Transport::Stream).await?;

@@ -71,7 +71,8 @@ impl Receiver {
         let (head, body) = request.into_parts();
         let body = Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await.map_err(io::Error::other)?;
         let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned();
-        let (traffic, nth) = (&self.traffic, self.deliveries.fetch_add(1, Ordering::Relaxed));
+        let traffic = &self.traffic;
+        let nth = self.deliveries.fetch_add(1, Ordering::Relaxed);
         let reaction = match (self.portal, traffic.terms.webhooks) {
             _ if traffic.is_healed.load(Ordering::Relaxed) => Reaction::Accepted,
             (DEAD, _) => Reaction::Silence,

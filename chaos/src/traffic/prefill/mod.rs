@@ -43,10 +43,12 @@ impl Prefill {
     /// The nth order, for one stamp of the first series, and its charge. Their ids are older than
     /// any of the run.
     fn purchase(&self, nth: u32) -> (Request, Charge) {
-        let (number, traffic) = (FIRST_BUYER + nth, &self.scenario.traffic);
+        let number = FIRST_BUYER + nth;
+        let traffic = &self.scenario.traffic;
         let buyer =
             plan::buyer(&self.scenario, self.seed, number, self.epoch_ms.saturating_sub((traffic.prefill - nth).into()));
-        let (order, first) = (buyer.order, &traffic.series[0]);
+        let order = buyer.order;
+        let first = &traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
         let charge = Charge::plain(payment_name(Gateway::Midtrans, number, 1, order), order, first.face_value_idr.into());
         let charge = Charge { first_node: buyer.first_node, way: Transport::Stream, ..charge };
@@ -54,7 +56,8 @@ impl Prefill {
     }
 
     async fn send(&self, purpose: Purpose, request: Request, first_node: usize) -> Result<Option<Outcome>, HistoryClosed> {
-        let (session, intended_ns) = (self.market.provider.session(), self.market.client.recorder().now_ns());
+        let session = self.market.provider.session();
+        let intended_ns = self.market.client.recorder().now_ns();
         self.market
             .until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way: Transport::Stream })
             .await
@@ -62,7 +65,8 @@ impl Prefill {
 
     /// One buyer of the scenario's own kind, whose refunds are paid at once.
     async fn buy_as_usual(&self, nth: u32) -> Result<(), HistoryClosed> {
-        let (market, number) = (&self.market, FIRST_BUYER + self.scenario.traffic.prefill + nth);
+        let market = &self.market;
+        let number = FIRST_BUYER + self.scenario.traffic.prefill + nth;
         let now_ns = market.client.recorder().now_ns();
         let plan = plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
         let payments: Vec<_> = plan.payments.iter().map(|charge| charge.payment.clone()).collect();
@@ -75,7 +79,8 @@ impl Prefill {
     }
 
     async fn send_every_kind(&self) -> Result<(), HistoryClosed> {
-        let (market, scenario) = (&self.market, &self.scenario);
+        let market = &self.market;
+        let scenario = &self.scenario;
         if let Some(policy) = &scenario.traffic.policy {
             operator::set_policy(market, policy).await?;
         }
@@ -109,7 +114,8 @@ impl Prefill {
     /// # Errors
     /// The history can no longer be written.
     pub(crate) async fn retry(self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let (orders, mut rng) = (self.scenario.traffic.prefill, ChaCha8Rng::seed_from_u64(self.seed));
+        let orders = self.scenario.traffic.prefill;
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
         let mut old = self.market.old_requests.as_ref().map(OldRequests::take).unwrap_or_default().into_iter();
         while orders > 0 && !*stop.borrow() {
             let (place, charge) = self.purchase(rng.random_range(0..orders));

@@ -47,7 +47,8 @@ impl OldRequests {
         if purpose == Purpose::Mistake || !matches!(outcome, Outcome::Written(_) | Outcome::Read(_)) {
             return;
         }
-        let (mut kinds, kind) = (self.kinds.lock(), Kind::of(request));
+        let mut kinds = self.kinds.lock();
+        let kind = Kind::of(request);
         let Some(kinds) = kinds.as_mut() else { return };
         let at = kinds.iter().position(|(there, _)| *there == kind).unwrap_or_else(|| {
             kinds.push((kind, Vec::new()));

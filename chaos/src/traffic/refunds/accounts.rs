@@ -61,7 +61,8 @@ impl Account {
     pub(super) fn next_random(&mut self, seed: u64) -> ChaCha8Rng {
         self.draws += 1;
         // The start of an order id is a time. A payment id ends with the charge's number.
-        let (order, id): (&OrderId, &str) = (&self.charge.order, &self.charge.payment.payment_id);
+        let order: &OrderId = &self.charge.order;
+        let id: &str = &self.charge.payment.payment_id;
         let mut hasher = blake3::Hasher::new();
         hasher.update(&seed.to_le_bytes()).update(&order[8..]).update(&id.as_bytes()[id.len() - 1..]);
         ChaCha8Rng::from_seed(hasher.update(&self.draws.to_le_bytes()).finalize().into())

@@ -131,7 +131,9 @@ impl RefundProvider {
         let is_slow = self.befalls(&account, Mishap::SlowRequest, &mut random);
         drop(account);
         if is_slow {
-            let (provider, arrived, timeout) = (Arc::clone(self), Instant::now(), self.request_timeout);
+            let provider = Arc::clone(self);
+            let arrived = Instant::now();
+            let timeout = self.request_timeout;
             let delay = timeout.mul_f64(random.random_range(0.0..0.9));
             self.begin(async move {
                 sleep(delay).await;

@@ -16,7 +16,8 @@ fn decimal(idr: i64) -> String {
 }
 
 fn transaction(account: &Account) -> Value {
-    let (charge, refunded_idr) = (&account.charge, account.refunded_idr());
+    let charge = &account.charge;
+    let refunded_idr = account.refunded_idr();
     let status = match refunded_idr {
         0 => "settlement",
         part if part < charge.amount_idr => "partial_refund",
@@ -30,7 +31,8 @@ fn transaction(account: &Account) -> Value {
 }
 
 pub(super) fn status(account: &Account, server_key: &str) -> Value {
-    let (mut body, charge) = (transaction(account), &account.charge);
+    let mut body = transaction(account);
+    let charge = &account.charge;
     let digest = Sha512::digest(format!("{}200{}{server_key}", charge.payment.payment_id, decimal(charge.amount_idr)));
     body["signature_key"] = digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>().into();
     if account.refunded_idr() > 0 {
@@ -54,7 +56,8 @@ pub(super) fn refunded(account: &Account, result: Result<Transfer, Refusal>) -> 
     let body = match result {
         Ok(transfer) => {
             let mut body = transaction(account);
-            (body["refund_key"], body["refund_amount"]) = (transfer.key.as_str().into(), decimal(transfer.amount_idr).into());
+            body["refund_key"] = transfer.key.as_str().into();
+            body["refund_amount"] = decimal(transfer.amount_idr).into();
             body
         }
         Err(Refusal::Duplicate(_)) => refused("406", "the refund key is in use"),

@@ -95,14 +95,16 @@ impl RefundProvider {
     /// A notification is still not acknowledged.
     pub(crate) async fn wait_paid(&self) -> anyhow::Result<()> {
         let progress = || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
-        let (mut paid_before, mut since) = (progress().0, Instant::now());
+        let mut paid_before = progress().0;
+        let mut since = Instant::now();
         while since.elapsed() < self.terms.stall_max.get() {
             let (paid, unfinished) = progress();
             if unfinished == 0 && self.portal.shows_all_paid().await && progress() == (paid, 0) {
                 return Ok(());
             }
             if paid != paid_before {
-                (paid_before, since) = (paid, Instant::now());
+                paid_before = paid;
+                since = Instant::now();
             }
             tokio::time::sleep(limits::REFUND_INTERVAL).await;
         }

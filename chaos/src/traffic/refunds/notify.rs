@@ -73,7 +73,8 @@ impl RefundProvider {
     /// Reports the present stage of the account's transfer at `index`.
     pub(super) fn notify(self: &Arc<Self>, shared: &SharedAccount, account: &mut Account, index: usize) {
         let mut random = account.next_random(self.seed);
-        let (transfer, charge) = (&account.transfers[index], &account.charge);
+        let transfer = &account.transfers[index];
+        let charge = &account.charge;
         let (gateway, body) = match !transfer.is_link && charge.is_of(Gateway::Midtrans) {
             true => (Gateway::Midtrans, midtrans::status(account, &self.secrets.midtrans_server_key)),
             false => (Gateway::Xendit, xendit::notification(account, transfer)),
@@ -83,14 +84,17 @@ impl RefundProvider {
         let notice =
             Notice { account: shared.clone(), index, stage: transfer.stage, gateway, body: body.to_string().into(), report };
         for _ in 0..=u8::from(self.befalls(account, Mishap::RepeatedNotice, &mut random)) {
-            let (delay, first_node) = (up_to(self.terms.notice_delay_max, &mut random), random.random::<u8>().into());
+            let delay = up_to(self.terms.notice_delay_max, &mut random);
+            let first_node = random.random::<u8>().into();
             self.begin(Arc::clone(self).deliver(notice.clone(), delay, first_node));
         }
     }
 
     async fn deliver(self: Arc<Self>, notice: Notice, delay: Duration, first_node: usize) {
         sleep(delay).await;
-        let (market, mut pause, mut recorded_by_node) = (&self.market, limits::REFUND_NOTICE_PAUSE_MIN, None);
+        let market = &self.market;
+        let mut pause = limits::REFUND_NOTICE_PAUSE_MIN;
+        let mut recorded_by_node = None;
         for turn in first_node.. {
             if let (Some(report), None) = (notice.report.as_ref().filter(|_| market.is_after_disaster()), &recorded_by_node) {
                 market.left_unknown.lock().push(report.clone());
@@ -104,7 +108,8 @@ impl RefundProvider {
         }
         let mut account = notice.account.lock();
         let transfer = &mut account.transfers[notice.index];
-        let (is_overtaken, reference) = (notice.stage < transfer.notified, transfer.reference.clone());
+        let is_overtaken = notice.stage < transfer.notified;
+        let reference = transfer.reference.clone();
         transfer.notified = transfer.notified.max(notice.stage);
         self.book(&account, 0, ProviderStep::TransferNotified { reference });
         if is_overtaken {

@@ -44,7 +44,9 @@ impl Portal {
 
     /// The refunds that are not paid, or `None` if a call fails.
     async fn unpaid(&self) -> Option<Vec<Refund>> {
-        let ((mut lists, _), mut refunds, mut page_token) = (self.next_node(), Vec::new(), String::new());
+        let (mut lists, _) = self.next_node();
+        let mut refunds = Vec::new();
+        let mut page_token = String::new();
         loop {
             let request = ListRefundsRequest { page_size: limits::UNPAID_REFUNDS_PAGE, page_token, ..Default::default() };
             let page = timeout(limits::SERVER_DEADLINE, lists.list_refunds(request)).await.ok()?.ok()?.into_inner();
@@ -93,8 +95,10 @@ impl RefundProvider {
     async fn set_policy(&self, version: u32, daily_cap_idr: i64) -> Result<Option<Outcome>, HistoryClosed> {
         let policy =
             RefundPolicy { version, midtrans: true, xendit: true, payout_links: true, daily_cap_idr, ..Default::default() };
-        let (session, intended_ns) = (self.market.provider.session(), self.market.client.recorder().now_ns());
-        let (request, way) = (Request::SetRefundPolicy(policy), Transport::Unary { deadline_on_wire: false });
+        let session = self.market.provider.session();
+        let intended_ns = self.market.client.recorder().now_ns();
+        let request = Request::SetRefundPolicy(policy);
+        let way = Transport::Unary { deadline_on_wire: false };
         self.market
             .until_known(RetryableCall { session, intended_ns, purpose: Purpose::Traffic, request, first_node: 0, way })
             .await

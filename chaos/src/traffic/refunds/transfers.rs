@@ -71,7 +71,8 @@ impl RefundProvider {
         if is_link {
             self.accounts().add_name(reference.clone(), &shared);
         }
-        let (index, stage) = (account.transfers.len(), Stage::Pending);
+        let index = account.transfers.len();
+        let stage = Stage::Pending;
         account.transfers.push(Transfer { key, reference, is_link, amount_idr, stage, is_key_forgotten, notified: stage });
         let mut steps = self.plan_steps(&account, is_link, &mut random);
         if !is_link && account.charge.is_of(Gateway::Midtrans) {
@@ -80,7 +81,8 @@ impl RefundProvider {
         } else if !is_link && random.random() {
             self.advance(&shared, &mut account, index, steps.remove(0).1);
         }
-        let (provider, its) = (Arc::clone(self), shared.clone());
+        let provider = Arc::clone(self);
+        let its = shared.clone();
         self.begin(async move {
             for (delay, stage) in steps {
                 tokio::time::sleep(delay).await;
@@ -95,7 +97,8 @@ impl RefundProvider {
             return Err(Refusal::Duplicate(made.clone()));
         }
         if !instruction.is_link {
-            let (charge, amount_idr) = (&account.charge, instruction.amount_idr);
+            let charge = &account.charge;
+            let amount_idr = instruction.amount_idr;
             if *account.method == VIRTUAL_ACCOUNT {
                 return Err(Refusal::Method);
             }
@@ -141,7 +144,8 @@ impl RefundProvider {
     fn advance(self: &Arc<Self>, shared: &SharedAccount, account: &mut Account, index: usize, stage: Stage) {
         let transfer = &mut account.transfers[index];
         transfer.stage = stage;
-        let (reference, amount_idr) = (transfer.reference.clone(), transfer.amount_idr);
+        let reference = transfer.reference.clone();
+        let amount_idr = transfer.amount_idr;
         let step = match stage {
             Stage::Pending | Stage::Claimed => return,
             Stage::Paid => ProviderStep::TransferPaid { reference },

@@ -118,7 +118,8 @@ impl ClientRecords {
 pub(crate) async fn open_successor(market: &Workload, sealed: &Series, code: &str, window: Span) -> anyhow::Result<()> {
     let (old, series) = series_code(&sealed.code).zip(series_code(code)).context("a series code must have three characters")?;
     let Series { first_number, capacity, .. } = *sealed;
-    let (face_value_idr, payment_window_ms) = (i64::from(sealed.face_value_idr), i64::try_from(window.ms())?);
+    let face_value_idr = i64::from(sealed.face_value_idr);
+    let payment_window_ms = i64::try_from(window.ms())?;
     let without_floor = Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
     operator::send(market, Purpose::Conflict, without_floor).await?;
     // The old cluster never had this code.

@@ -56,7 +56,8 @@ impl LostOrder {
         let is_voided = self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
-            let (is_chosen, document) = (self.random.random_ratio(1, 2), self.random.random());
+            let is_chosen = self.random.random_ratio(1, 2);
+            let document = self.random.random();
             match request {
                 Request::PlaceOrder { order, account, series, quantity } => {
                     steps.push(Request::PlaceOrder { order, account, series: records.current_series(series), quantity });
@@ -103,7 +104,8 @@ fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<Los
 }
 
 async fn send(market: &Workload, session: u32, request: Request) -> anyhow::Result<Outcome> {
-    let (intended_ns, first_node) = (market.client.recorder().now_ns(), usize::try_from(session)?);
+    let intended_ns = market.client.recorder().now_ns();
+    let first_node = usize::try_from(session)?;
     let way = Transport::Unary { deadline_on_wire: false };
     let outcome =
         market.until_known(RetryableCall { session, intended_ns, purpose: Purpose::Traffic, request, first_node, way });
@@ -152,8 +154,10 @@ pub(crate) async fn catch_up(market: &Workload, kept_through: u64, seed: u64) ->
 
 /// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
 async fn await_early_payments(market: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
-    let (until, session) = (Instant::now() + limits::REAPPLY_DEADLINE, market.provider.session());
-    let (early, consistency) = (records.journal.lock().early_payments(), Consistency::Linearizable);
+    let until = Instant::now() + limits::REAPPLY_DEADLINE;
+    let session = market.provider.session();
+    let early = records.journal.lock().early_payments();
+    let consistency = Consistency::Linearizable;
     let read = |request| async move {
         let outcome = send(market, session, request).await?;
         anyhow::Ok(if let Outcome::Read(Read { answer, .. }) = outcome { answer } else { ReadAnswer::Absent })
@@ -193,7 +197,8 @@ pub(crate) fn write_statement<'a>(market: &'a Workload, path: &Path, epoch_ms: u
 /// # Errors
 /// The file cannot be written.
 pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
-    let (mut text, mut listed) = ("payment,amount,reference,status\n".to_owned(), Set::default());
+    let mut text = "payment,amount,reference,status\n".to_owned();
+    let mut listed = Set::default();
     let mut payouts = records(market)?.journal.lock().payouts.clone();
     let links = market.provider.accounts.paid_links().into_iter();
     payouts.extend(links.map(|(payment, amount_idr, reference)| Payout { payment, amount_idr, reference }));

@@ -168,7 +168,8 @@ fn v3_wrong_verification_of_genuine_and_forged_codes() {
         let is_forged = |outcome: &Outcome| matches!(outcome, Outcome::Read(read) if read.answer == ReadAnswer::SerialForged);
         let answer = answer(run, 200, is_forged);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
-        (read.read_index, read.answer) = (Some(index), ReadAnswer::SerialUnknown);
+        read.read_index = Some(index);
+        read.answer = ReadAnswer::SerialUnknown;
         Some(answer.op)
     });
 }

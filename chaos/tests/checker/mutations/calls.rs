@@ -102,7 +102,8 @@ fn v11_swapped_positions() {
 fn v11_swapped_positions_within_an_entry() {
     flags(&["V11"], |run| {
         let one = answer(run, 600, is_placed);
-        let (op, mine) = (one.op, written(one).receipt.place);
+        let op = one.op;
+        let mine = written(one).receipt.place;
         let is_beside = |outcome: &Outcome| match outcome {
             Outcome::Written(there) => there.receipt.place.log_index == mine.log_index && there.receipt.place != mine,
             _ => false,
@@ -136,7 +137,8 @@ fn v11_read_at_an_uncommitted_index() {
     }
     let time_ms = run.log.iter().find(|entry| entry.log_index == next).unwrap().proposed_at_ms;
     let Outcome::Read(read) = &mut answer_of(&mut run, OpId(op)).outcome else { unreachable!() };
-    (read.read_index, read.ledger_time_ms) = (Some(next), time_ms);
+    read.read_index = Some(next);
+    read.ledger_time_ms = time_ms;
     let verdict = verdict_of(&run);
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
     let is_early = |shown: &Violation| shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent");
@@ -282,7 +284,8 @@ fn v9_later_unknown_call_does_not_explain_an_effect() {
         let answer = answer(run, 500, is_placed);
         answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
         let op = answer.op;
-        let (request, at_ns) = (request_of(run, op), heal_ns(run) + 50_000_000);
+        let request = request_of(run, op);
+        let at_ns = heal_ns(run) + 50_000_000;
         append(run, at_ns, Purpose::Retry, request, at_ns + 1_000, unknown());
         Some(op)
     });
@@ -394,7 +397,9 @@ fn v12_absent_write_takes_effect_later() {
         };
         let command = admin::LoggedCommand { command: Some(admin::logged_command::Command::PlaceOrder(place)) };
         let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap();
-        let (log_index, term, proposed_at_ms) = (last.log_index + 1, last.term, last.proposed_at_ms);
+        let log_index = last.log_index + 1;
+        let term = last.term;
+        let proposed_at_ms = last.proposed_at_ms;
         run.log.push(admin::ExportLogResponse { log_index, term, proposed_at_ms, commands: vec![command] });
         Some(op)
     });

@@ -62,7 +62,8 @@ fn v13_replica_without_digests_is_inconclusive() {
             }
         }
         let Some(Item::Header(header)) = &mut run.scans.get_mut(&2).unwrap()[0].item else { unreachable!() };
-        (header.digest, header.scanned_digest) = (String::new(), String::new());
+        header.digest = String::new();
+        header.scanned_digest = String::new();
     });
 }
 
@@ -155,7 +156,8 @@ fn v20_required_snapshot_install() {
     cannot_confirm("V20", require_a_snapshot_install);
     holds(|run| {
         require_a_snapshot_install(run);
-        let (mut samples, mut installed) = (0, 0);
+        let mut samples = 0;
+        let mut installed = 0;
         for record in &mut run.records {
             if let Record::Status(sample) = record
                 && sample.node == 2
@@ -309,7 +311,9 @@ fn v19_corrupted_node_forgets_its_vote_or_log() {
     let forgets: [fn(&mut StatusSample); 2] = [
         |sample| (sample.voted_for, sample.leader) = (2, 0),
         |sample| {
-            (sample.last_log_index, sample.committed_index, sample.applied_index) = (3, 3, 3);
+            sample.last_log_index = 3;
+            sample.committed_index = 3;
+            sample.applied_index = 3;
             sample.digest = "".into();
             sample.totals = None;
         },
@@ -337,7 +341,8 @@ fn takes_part(run: &mut Run, node: u16, forget: impl Fn(&mut StatusSample)) {
         _ => None,
     });
     let mut sample = before.expect("it was sampled before");
-    (sample.at_ns, sample.role) = (damaged_ns, NodeRole::Follower);
+    sample.at_ns = damaged_ns;
+    sample.role = NodeRole::Follower;
     forget(&mut sample);
     run.records.push(Record::Status(sample));
 }

@@ -75,7 +75,8 @@ fn v5_refund_is_still_owed_after_its_chargeback() {
     violates(&[("V5", "10000 went back while its refund was due"), ("V6", "its records sum to")], |run| {
         in_records(run, REFUND_CHARGED_BACK, |item| {
             if let Item::Refund(refund) = item {
-                (refund.amount_idr, refund.returned_idr) = (PRICE_IDR, 0);
+                refund.amount_idr = PRICE_IDR;
+                refund.returned_idr = 0;
             }
         });
     });
@@ -157,7 +158,8 @@ fn v6_loss_is_missing_from_the_totals() {
 fn v8_v17_repeated_reversal_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution"), ("V17", "took effect at")], |run| {
         let receipt = &mut written(answer(run, 0, is_repeated_reversal)).receipt;
-        (receipt.replayed, receipt.place.log_index) = (false, receipt.place.log_index + 1);
+        receipt.replayed = false;
+        receipt.place.log_index = receipt.place.log_index + 1;
     });
 }
 

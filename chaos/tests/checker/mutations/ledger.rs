@@ -9,7 +9,8 @@ use super::*;
 fn v1_acknowledged_order_lost_everywhere() {
     flags(&["V1"], |run| {
         let answer = answer(run, 600, is_issue);
-        let (op, first) = (answer.op, serials(answer).first_number);
+        let op = answer.op;
+        let first = serials(answer).first_number;
         for scan in run.scans.values_mut() {
             scan.retain(|item| match &item.item {
                 Some(Item::Order(order)) => order.serials.as_ref().is_none_or(|serials| serials.first_number != first),
@@ -274,7 +275,9 @@ fn v1_record_not_in_the_log() {
         in_scans(run, |items| {
             let mut made_up = scanned_order(items).clone();
             made_up.order_id = "01890000-0000-7000-8000-000000000001".into();
-            (made_up.paid_by, made_up.serials, made_up.settled) = (None, None, None);
+            made_up.paid_by = None;
+            made_up.serials = None;
+            made_up.settled = None;
             made_up.state = stampede_chaos::proto::v1::OrderState::Expired.into();
             items.push(admin::ScanLedgerResponse { item: Some(Item::Order(made_up)) });
         });
@@ -387,7 +390,8 @@ fn charged(run: &mut Run, n: usize) -> &mut ProviderEvent {
 fn v7_charge_with_refused_notification() {
     flags(&["V7"], |run| {
         let answer = answer(run, 600, is_issue);
-        let (op, place) = (answer.op, Some(written(answer).receipt.place));
+        let op = answer.op;
+        let place = Some(written(answer).receipt.place);
         answer.outcome = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "".into(), place, term: 1 };
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
@@ -480,7 +484,8 @@ fn v18_overdue_order_keeps_its_stamps() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     // The ledger's time advances past the window of the last, unpaid order, and nothing expires.
     let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
-    let (log_index, proposed_at_ms) = (last.log_index + 1, last.proposed_at_ms + LATER_MS);
+    let log_index = last.log_index + 1;
+    let proposed_at_ms = last.proposed_at_ms + LATER_MS;
     run.log.push(admin::ExportLogResponse { log_index, proposed_at_ms, commands: Vec::new(), ..last });
     in_scans(&mut run, |items| {
         let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };

@@ -12,7 +12,8 @@ fn earlier_run() -> EarlierRun {
 
 /// Returns the verdict and the report.
 fn check(earlier: Option<&[EarlierRun]>, alter: impl FnOnce(&mut Run)) -> (Verdict, String) {
-    let (mut run, folder) = (live(SEED, ORDERS, PER_ROUND), tempfile::tempdir().unwrap());
+    let mut run = live(SEED, ORDERS, PER_ROUND);
+    let folder = tempfile::tempdir().unwrap();
     alter(&mut run);
     let run = run.write(&folder.path().join("run"));
     if let Some(earlier) = earlier {
@@ -96,8 +97,10 @@ fn v16_applied_index_goes_back_only_in_a_newer_process() {
             let is_sample = |record: &Record| matches!(record, Record::Status(_));
             let at = run.records.iter().position(is_sample).unwrap();
             let Record::Status(mut sample) = run.records[at].clone() else { unreachable!("it was found above") };
-            (sample.at_ns, sample.applied_index) = (sample.at_ns + 1, sample.applied_index - 1);
-            (sample.digest, sample.totals) = ("".into(), None);
+            sample.at_ns = sample.at_ns + 1;
+            sample.applied_index = sample.applied_index - 1;
+            sample.digest = "".into();
+            sample.totals = None;
             sample.uptime_ms = uptime_ms.map_or(sample.uptime_ms, Appended);
             run.records.insert(at + 1, Record::Status(sample));
         }
@@ -148,8 +151,13 @@ fn v26_received_money_falls_only_with_a_correction() {
     let take_back = |corrections| {
         move |run: &mut Run| {
             later_real_totals(run, |_, totals| {
-                (totals.received_idr, totals.issued_value_idr, totals.corrections) = (80_000, 80_000, corrections);
-                (totals.orders_issued, totals.orders_voided, totals.serials_issued, totals.serials_voided) = (8, 1, 8, 1);
+                totals.received_idr = 80_000;
+                totals.issued_value_idr = 80_000;
+                totals.corrections = corrections;
+                totals.orders_issued = 8;
+                totals.orders_voided = 1;
+                totals.serials_issued = 8;
+                totals.serials_voided = 1;
             });
         }
     };

@@ -65,8 +65,11 @@ fn wiped_node_that_rejoins_as_a_new_member_holds() {
         rejoin_as_new_member(run, lost);
         // It started with no state.
         let first = statuses_since(run, lost).next().unwrap();
-        (first.member, first.role, first.term, first.voted_for, first.leader) =
-            (Appended(u64::from(lost.0)), NodeRole::Uninitialized, 0, 0, 0);
+        first.member = Appended(u64::from(lost.0));
+        first.role = NodeRole::Uninitialized;
+        first.term = 0;
+        first.voted_for = 0;
+        first.leader = 0;
         statuses_since(run, lost).nth(1).unwrap().role = NodeRole::Learner;
     });
     let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();

@@ -25,7 +25,8 @@ fn verdicts(run: &Path) -> Value {
 }
 
 fn written_run(alter: impl FnOnce(&mut Run)) -> (tempfile::TempDir, std::path::PathBuf) {
-    let (folder, mut run) = (tempfile::tempdir().unwrap(), clean(SEED, ORDERS, PER_ROUND));
+    let folder = tempfile::tempdir().unwrap();
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
     let path = run.write(&folder.path().join("run")).root().to_owned();
     (folder, path)

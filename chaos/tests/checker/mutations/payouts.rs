@@ -125,7 +125,8 @@ fn v8_repeated_failure_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution")], |run| {
         let is_repeat = |outcome: &Outcome| matches!(outcome, Outcome::Written(Written { receipt, answer: WriteAnswer::TransferFailed(_) }) if receipt.replayed);
         let receipt = &mut written(answer(run, 0, is_repeat)).receipt;
-        (receipt.replayed, receipt.place.log_index) = (false, receipt.place.log_index + 1);
+        receipt.replayed = false;
+        receipt.place.log_index = receipt.place.log_index + 1;
     });
 }
 

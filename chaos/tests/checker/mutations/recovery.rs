@@ -160,7 +160,8 @@ fn v14_sold_out_run_holds() {
 #[test]
 fn v14_untestable_bounds_are_inconclusive() {
     cannot_measure("V14", |run| {
-        (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (60_000, 60_000);
+        run.facts.bounds.first_success_ms = 60_000;
+        run.facts.bounds.p99_recovery_ms = 60_000;
     });
 }
 
@@ -188,7 +189,8 @@ fn v14_last_arrival_ends_the_last_window() {
     // The last kill leaves two seconds of arrivals, and a heal that comes long after them adds
     // nothing.
     cannot_measure("V14", |run| {
-        (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (4_000, 4_000);
+        run.facts.bounds.first_success_ms = 4_000;
+        run.facts.bounds.p99_recovery_ms = 4_000;
         let heal_ns = heal_ns(run);
         for record in &mut run.records {
             let at_ns = match record {

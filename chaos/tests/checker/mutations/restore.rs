@@ -139,7 +139,8 @@ fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
             let Return { op, outcome: Outcome::Read(read), .. } = verification(run) else { unreachable!() };
             read.answer = ReadAnswer::SerialUnknown;
             if is_of_empty_node {
-                (read.read_index, read.ledger_time_ms) = (Some(0), 0);
+                read.read_index = Some(0);
+                read.ledger_time_ms = 0;
             }
             let op = *op;
             for record in &mut run.records {

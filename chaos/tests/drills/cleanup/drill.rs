@@ -38,7 +38,8 @@ impl Drill {
     pub fn start(rest: &str, program: Option<&str>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
-        let (file, run) = (root.join("scenario.toml"), root.join("run"));
+        let file = root.join("scenario.toml");
+        let run = root.join("run");
         std::fs::write(&file, quiet_day().with(rest).to_string()).unwrap();
         let said = std::fs::File::create(root.join("said")).unwrap();
         let mut command = Command::new(TOOL);

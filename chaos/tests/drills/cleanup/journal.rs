@@ -32,7 +32,8 @@ fn command(program: &str, arguments: &[&Path]) {
 
 /// Mounts a disk as the tool does, and returns the mount point.
 fn mount_a_disk(run: &Path, journal: &Journal) -> PathBuf {
-    let (image, at) = (run.join("disk.img"), run.join("disk"));
+    let image = run.join("disk.img");
+    let at = run.join("disk");
     std::fs::File::create(&image).unwrap().set_len(16 << 20).unwrap();
     std::fs::create_dir(&at).unwrap();
     command("mkfs.ext4", &[Path::new("-q"), &image]);
@@ -47,7 +48,8 @@ fn watchdog_kills_orphans_when_its_pipe_closes() {
     let run = tempfile::tempdir().unwrap();
     let journal = Journal::create(run.path()).unwrap();
     let sleep = || Killed::spawn(Command::new("sleep").arg("600").current_dir(run.path()));
-    let (mut orphan, mut seen_to_end) = (sleep(), sleep());
+    let mut orphan = sleep();
+    let mut seen_to_end = sleep();
     let undo = |child: &Killed| Undo::Kill(ProcessIdentity::of(child.id()).unwrap());
     journal.will(&undo(&orphan)).unwrap();
     journal.will(&undo(&seen_to_end)).unwrap();

@@ -41,13 +41,15 @@ fn pushgateway() -> (String, std::thread::JoinHandle<(String, String)>) {
 fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
     let _machine = shared();
     let Some((found, prometheus)) = watched_cluster() else { return };
-    let (run, url) = (found.root.join("run"), format!("http://sre:hunter2@{}", prometheus.address()));
+    let run = found.root.join("run");
+    let url = format!("http://sre:hunter2@{}", prometheus.address());
     let output = found.run_scenario(&scenario("7s", EXPECTING), "run").args(["--prometheus", &url]).output().unwrap();
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
     let verdict = verdict_of(&run);
     let check = verdict.invariants.iter().find(|finding| finding.id == "A1").unwrap();
     assert!(check.checked == 2 && check.violations == 0 && check.inconclusive.is_empty(), "{check:?}");
-    let (down, fault) = (verdict.alerts.iter().flatten().find(|span| span.name == DOWN).unwrap(), &verdict.fault_times[0]);
+    let down = verdict.alerts.iter().flatten().find(|span| span.name == DOWN).unwrap();
+    let fault = &verdict.fault_times[0];
     assert!(fault.injected_ms < Some(down.fired_ms) && fault.healed_ms < down.cleared_ms, "{down:?} {fault:?}");
     let report = std::fs::read_to_string(run.join("report.html")).unwrap();
     let table = report.split_once("id=\"alerts\"").unwrap().1.split_once("</table>").unwrap().0;

@@ -55,11 +55,13 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
 
 fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(live: &LiveCluster) {
     let long_drain = without_faults("100s").required_fault("drain-leader", "100ms", "90s").to_string();
-    let (names, root) = (["one", "other"], &live.0.root);
+    let names = ["one", "other"];
+    let root = &live.0.root;
     let commands = names.map(|name| live.0.run_scenario(&long_drain, name));
     let mut tools = commands.map(|mut command| Killed::spawn(command.args(["--confirm", "found"]).stdout(Stdio::piped())));
     let refused = until_some("one is refused", || tools.iter_mut().position(|tool| tool.try_wait().unwrap().is_some()));
-    let (run, holder) = (root.join(names[1 - refused]), format!("process {} on ", tools[1 - refused].id()));
+    let run = root.join(names[1 - refused]);
+    let holder = format!("process {} on ", tools[1 - refused].id());
     let mut said = String::new();
     tools[refused].stdout.take().unwrap().read_to_string(&mut said).unwrap();
     assert_eq!(tools[refused].wait().unwrap().code(), Some(4), "{said}");

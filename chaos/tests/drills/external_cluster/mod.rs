@@ -235,7 +235,9 @@ fn external_cluster_is_drilled_and_keeps_running() {
             Record::Process(event) => Some(event.step),
             _ => None,
         });
-    let (mut started, mut ready, mut exited) = (0, 0, 0);
+    let mut started = 0;
+    let mut ready = 0;
+    let mut exited = 0;
     for step in steps {
         match step {
             ProcessStep::Started { .. } => started += 1,

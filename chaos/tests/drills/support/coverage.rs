@@ -38,7 +38,8 @@ fn names_in_the_protocol() -> BTreeSet<String> {
         let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/stampede").join(folder)).unwrap();
         files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect::<String>()
     };
-    let (client, admin) = (read_all("v1"), read_all("admin/v1"));
+    let client = read_all("v1");
+    let admin = read_all("admin/v1");
     let service = |name: &str| admin.split_once(&format!("service {name} {{")).unwrap().1.split_once("\n}").unwrap().0;
     let services = [&client, service("ConsoleService"), service("ReportService")].concat();
     let methods = services.lines().filter_map(|line| Some(format!("{}()", line.strip_prefix("  rpc ")?.split_once('(')?.0)));

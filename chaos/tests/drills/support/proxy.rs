@@ -42,7 +42,8 @@ async fn relay(mut caller: TcpStream, peer: SocketAddr, [forth, back]: [PathBuf;
     let mut node = TcpStream::connect(peer).await?;
     caller.set_nodelay(true)?;
     node.set_nodelay(true)?;
-    let ((from_caller, to_caller), (from_node, to_node)) = (caller.split(), node.split());
+    let (from_caller, to_caller) = caller.split();
+    let (from_node, to_node) = node.split();
     tokio::select! {
         ended = carry(from_caller, to_node, &forth) => ended,
         ended = carry(from_node, to_caller, &back) => ended,

@@ -104,7 +104,8 @@ async fn show(global: &Global) -> Result<(), Failure> {
     for token in members.tokens.iter().filter(|token| token.node_id == 0) {
         let expires = u64::try_from(token.expires_at_ms).unwrap_or(0);
         let expires = std::time::UNIX_EPOCH + Duration::from_millis(expires);
-        let (id, until) = (hex::encode(&token.token_id), humantime::format_rfc3339_seconds(expires));
+        let id = hex::encode(&token.token_id);
+        let until = humantime::format_rfc3339_seconds(expires);
         note!("token {id} is unused and valid until {until}");
     }
     Ok(())
@@ -140,7 +141,8 @@ async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
 
 /// Generates the secret locally. Members receive only its hash, until the new node presents it.
 async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
-    let (mut id, mut secret) = ([0; 16], [0; token::SECRET_BYTES]);
+    let mut id = [0; 16];
+    let mut secret = [0; token::SECRET_BYTES];
     for bytes in [&mut id[..], &mut secret[..]] {
         getrandom::fill(bytes).map_err(|error| {
             Failure::new(Code::Failed, format!("cannot get random bytes: {error}"), "check the system's random source")

@@ -73,13 +73,15 @@ fn quorum_value(of: Option<&Quorum>) -> String {
 
 fn quorum_text(of: Option<&Quorum>, voters: fn(usize) -> String) -> String {
     let Some(of) = of else { return "unknown".to_owned() };
-    let (voters, heard) = (voters(of.voter_ids.len()), of.heard_ids.len());
+    let voters = voters(of.voter_ids.len());
+    let heard = of.heard_ids.len();
     let more = heard.saturating_sub(of.size as usize);
     format!("{voters}, quorum {}, {heard} reachable: {more} more may be lost", of.size)
 }
 
 pub(super) fn describe_change(change: &str, plan: Option<&MemberPlan>) -> String {
-    let (before, after) = (plan.and_then(|plan| plan.before.as_ref()), plan.and_then(|plan| plan.after.as_ref()));
+    let before = plan.and_then(|plan| plan.before.as_ref());
+    let after = plan.and_then(|plan| plan.after.as_ref());
     format!("{change}\n  before: {}\n  after:  {}", describe_quorum(before), describe_quorum(after))
 }
 
@@ -102,7 +104,8 @@ fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
         _ => "done",
     };
     let ids = |of: Option<&Quorum>| json!(of.map(|of| of.voter_ids.clone()));
-    let (before, after) = (plan.and_then(|plan| plan.before.as_ref()), plan.and_then(|plan| plan.after.as_ref()));
+    let before = plan.and_then(|plan| plan.before.as_ref());
+    let after = plan.and_then(|plan| plan.after.as_ref());
     vec![
         ("node", json!(node_id)),
         ("outcome", json!(outcome)),

@@ -36,7 +36,8 @@ pub(crate) struct ReplaceArgs {
 }
 
 pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failure> {
-    let (servers, deadline) = (global.admins(), Instant::now() + args.wait);
+    let servers = global.admins();
+    let deadline = Instant::now() + args.wait;
     let members = list(&servers).await?;
     let found = new_member(&members, args).await;
     if found.is_none() && !is_member(&members, args.old) {
@@ -117,7 +118,8 @@ async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant)
         let message = format!("node {id} is not a member");
         return Err(Failure::new(Code::NotFound, message, "if it has not joined yet, pass its host:port to --with"));
     }
-    let (least, most) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
+    let least = limits::JOIN_TOKEN_VALID_MS_MIN;
+    let most = limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
     let (token, _) = create_token(servers, valid_for).await?;
     output::note_lines(&format!(

@@ -40,7 +40,8 @@ pub(super) async fn run(global: &Global, args: SetAddressArgs) -> Result<(), Fai
         format!("stampede member set-address {node_id}{}{}", flag("--peer", &args.peer), flag("--client", &args.client));
     let call = Call::write("changing the address", "stampede member list", again);
     let moves = args.peer.is_some();
-    let (peer_address, client_address) = (args.peer.unwrap_or_default(), args.client.unwrap_or_default());
+    let peer_address = args.peer.unwrap_or_default();
+    let client_address = args.client.unwrap_or_default();
     let message = SetMemberAddressRequest { node_id, peer_address, client_address };
     let servers = global.admins();
     let set = servers.send(&call, Client::set_member_address, &message).await?;

@@ -124,7 +124,8 @@ async fn run_plain(mut looks: Sampler<'_>) {
 
 /// Runs until a key or a signal ends it. The terminal is restored on every exit, including a panic.
 async fn run_full_screen(mut looks: Sampler<'_>) -> io::Result<()> {
-    let (mut terminated, mut hung_up) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
+    let mut terminated = signal(SignalKind::terminate())?;
+    let mut hung_up = signal(SignalKind::hangup())?;
     let mut terminal = ratatui::try_init()?;
     let mut keys = Keys::watch();
     let mut shown = Stats::default();

@@ -74,7 +74,8 @@ fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> No
     let known = leader.and_then(|leader| leader.members.iter().find(|member| member.node_id == status.node_id));
     let buckets = |page: &MetricsPage| page.buckets("grpc_server_handling_seconds", &UNARY_CLIENT_CALLS);
     let p99 = earlier.and_then(|earlier| quantile(0.99, &buckets(earlier), &buckets(page)));
-    let (free, size) = (page.sum("stampede_storage_disk_free_bytes"), page.sum("stampede_storage_disk_size_bytes"));
+    let free = page.sum("stampede_storage_disk_free_bytes");
+    let size = page.sum("stampede_storage_disk_size_bytes");
     NodeStats {
         name: status.node_id.to_string(),
         role: short_name(status.role().as_str_name(), "NODE_ROLE_").as_str().unwrap_or_default().to_owned(),

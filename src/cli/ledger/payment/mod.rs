@@ -117,7 +117,8 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
         ("reversals", reversals.collect()),
         ("entry", json!(payment.recorded.map(entry))),
     ];
-    let (refund, details) = (payment.refund.clone(), status::details(&payment));
+    let refund = payment.refund.clone();
+    let details = status::details(&payment);
     let settled = refund.as_ref().and_then(|refund| refund.settled.clone());
     let mut record = describe(global.output, payment);
     record.extend([

@@ -70,7 +70,8 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
         Kind::Refund => ReversalKind::Refund,
         Kind::Chargeback => ReversalKind::Chargeback,
     };
-    let (reference, amount) = (args.reference, args.amount_idr.map(Amount::AmountIdr));
+    let reference = args.reference;
+    let amount = args.amount_idr.map(Amount::AmountIdr);
     let message = ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
     if args.approval.approve {
         return approve::run(global, (&message.gateway, &message.payment_id), approve::reversal(&message)).await;
@@ -84,7 +85,8 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
 }
 
 pub(crate) fn describe(reversed: PaymentReversed) -> Record {
-    let (name, reversal) = (reversed.payment.unwrap_or_default(), reversed.reversal.unwrap_or_default());
+    let name = reversed.payment.unwrap_or_default();
+    let reversal = reversed.reversal.unwrap_or_default();
     vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
         ("order_id", json!(reversed.order_id)),

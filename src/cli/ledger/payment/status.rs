@@ -42,7 +42,8 @@ pub(crate) fn summary(refund: Option<&Refund>) -> Record {
 /// The further fields of one payment.
 pub(crate) fn details(payment: &Payment) -> Record {
     let refund = payment.refund.as_ref();
-    let (attempt, claim) = (refund.and_then(|it| it.attempt.as_ref()), refund.and_then(|it| it.claim.as_ref()));
+    let attempt = refund.and_then(|it| it.attempt.as_ref());
+    let claim = refund.and_then(|it| it.claim.as_ref());
     let failed = |transfer: &FailedTransfer| match transfer.amount_idr {
         0 => transfer.reference.clone(),
         idr => format!("{} of {}", transfer.reference, rupiah(idr)),

@@ -157,7 +157,8 @@ async fn send(global: &Global, message: &TransferRequest) -> Result<FailTransfer
 }
 
 pub(crate) fn describe(failed: TransferFailed) -> Record {
-    let (name, transfer) = (failed.payment.unwrap_or_default(), failed.transfer.unwrap_or_default());
+    let name = failed.payment.unwrap_or_default();
+    let transfer = failed.transfer.unwrap_or_default();
     let undone = transfer.reversal.as_ref().map(reverse::kind_name).or((transfer.amount_idr > 0).then_some("settlement"));
     vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
@@ -206,7 +207,8 @@ mod tests {
 
     #[test]
     fn reference_is_chosen_only_if_it_is_the_only_one_of_its_kind() {
-        let (refund, chargeback) = (ReversalKind::Refund, ReversalKind::Chargeback);
+        let refund = ReversalKind::Refund;
+        let chargeback = ReversalKind::Chargeback;
         let table = [
             (payment("trf", &[], &[]), Undo::Payout, None, Ok("trf")),
             (payment("trf", &[], &[]), Undo::Payout, Some("typo"), Err(Code::NotFound)),

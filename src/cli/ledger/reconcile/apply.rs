@@ -86,7 +86,8 @@ pub(super) async fn run(
     count: u64,
     fee_max_idr: i64,
 ) -> Result<u64, Failure> {
-    let (mut issued, mut due) = (0, 0);
+    let mut issued = 0;
+    let mut due = 0;
     let send = async |request| record(global, request, fee_max_idr).await;
     let tally = |outcome| *if outcome == PaymentOutcome::Applied { &mut issued } else { &mut due } += 1;
     send_each(reconciliation, Progress::of_entries("recording", count), send, tally).await?;

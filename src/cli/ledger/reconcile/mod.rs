@@ -85,7 +85,8 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
     let reconciliation = added.and_then(|()| intake.finish(level)).map_err(no_room)?;
     if let Some(refunds) = reconciliation.unplaced_refunds {
-        let (count, row) = (counted(refunds.count, "refund"), refunds.example);
+        let count = counted(refunds.count, "refund");
+        let row = refunds.example;
         note!("warning: no order is named by {count}, as in {row}: check the dashboard");
     }
     let totals = compare(global.output, &reconciliation, !args.summary).await?;
@@ -94,7 +95,8 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let [from, until] = [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
 
-    let (recordable, mut open) = (totals.recordable, totals.differences());
+    let recordable = totals.recordable;
+    let mut open = totals.differences();
     let mut next = "docs/finance/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
         let verb = if args.approval.approve { "Approve" } else { "Record" };
@@ -179,7 +181,8 @@ fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: 
         return output::print_records(format, &columns, sums.map(row).collect());
     }
     for (result, sum) in sums {
-        let (at_gateway, in_ledger) = (rupiah(sum.gateway_idr), rupiah(sum.ledger_idr));
+        let at_gateway = rupiah(sum.gateway_idr);
+        let in_ledger = rupiah(sum.ledger_idr);
         note!("{result}: {}, {at_gateway} at the gateway, {in_ledger} in the ledger", counted(sum.payments, "payment"));
     }
 }

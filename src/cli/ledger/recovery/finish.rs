@@ -117,7 +117,8 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
 
 fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
     let files = args.payouts.iter().map(|file| (file, false)).chain(args.gateway_payouts.iter().map(|file| (file, true)));
-    let (mut all, mut origins) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut origins = Vec::new();
     for (file, is_at_gateway) in files {
         let next = "nothing was changed; correct the file, or pass --no-payouts if there were none";
         let unusable = |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), next);

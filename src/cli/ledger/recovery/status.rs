@@ -165,7 +165,8 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
 /// Asks for a series of each face value that has no stock to sell, or to replace unconfirmed stamps.
 fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
     let lacks_replacements = all.iter().map(|series| Stock::of(series).free).sum::<u64>() < unconfirmed;
-    let (mut progress, mut commands) = (Progress::Done, Vec::new());
+    let mut progress = Progress::Done;
+    let mut commands = Vec::new();
     for face_value in all.iter().map(|series| series.face_value_idr).collect::<BTreeSet<_>>() {
         let alike = || all.iter().filter(|series| series.face_value_idr == face_value);
         let is_sold_out = alike().all(|series| Stock::of(series).free == 0);
@@ -204,7 +205,9 @@ mod tests {
 
     #[test]
     fn series_is_asked_for_only_where_stock_is_missing() {
-        let (sealed, selling, sold_out) = (series(10, 5, 95), series(10, 5, 45), series(6, 100, 0));
+        let sealed = series(10, 5, 95);
+        let selling = series(10, 5, 45);
+        let sold_out = series(6, 100, 0);
         for (all, unconfirmed, expected) in [
             (vec![sealed.clone()], 0, (Progress::Todo, 1)),
             (vec![sealed.clone(), selling.clone()], 50, (Progress::Done, 0)),

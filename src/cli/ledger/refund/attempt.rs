@@ -75,7 +75,8 @@ pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Fa
     if args.approval.approve {
         return approve::run(global, (&gateway, &payment_id), Entry::AbandonedAttempt(number)).await;
     }
-    let (name, again) = (format!("{gateway}/{payment_id}"), format!("repeat the command with --attempt {number} --yes"));
+    let name = format!("{gateway}/{payment_id}");
+    let again = format!("repeat the command with --attempt {number} --yes");
     let call = Call::write("abandoning the attempt", format!("stampede payment get {name}"), again);
     let abandoned =
         global.admins().send(&call, Client::abandon_attempt, &AbandonAttemptRequest { gateway, payment_id, number }).await?;

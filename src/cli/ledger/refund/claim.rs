@@ -90,7 +90,8 @@ async fn send_claim(global: &Global, message: &ClaimRefundRequest) -> Result<(Re
 }
 
 async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<Vec<(Refund, bool)>, Failure> {
-    let (filter, mut wanted) = (args.resolve(global).await?, Vec::new());
+    let filter = args.resolve(global).await?;
+    let mut wanted = Vec::new();
     let of_clerks = ListRefundsRequest { payers: vec![RefundPayer::Clerk.into()], ..ListRefundsRequest::default() };
     let take = |refund: Refund| {
         if filter.matches(&refund) && Obstacle::named(&refund.obstacle).is_some_and(Obstacle::is_doubt) {
@@ -158,12 +159,14 @@ async fn claims_to_end(global: &Global, args: &UnclaimArgs) -> Result<Vec<Refund
 }
 
 pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Failure> {
-    let (claimed, check) = (claims_to_end(global, &args).await?, "stampede refund list --state in-flight");
+    let claimed = claims_to_end(global, &args).await?;
+    let check = "stampede refund list --state in-flight";
     if claimed.is_empty() {
         return Err(Failure::new(Code::NotFound, "there is no such claim: nothing was changed", format!("see `{check}`")));
     }
     if !args.yes {
-        let (count, sum) = (counted(claimed.len(), "refund"), total(&claimed));
+        let count = counted(claimed.len(), "refund");
+        let sum = total(&claimed);
         confirm(&format!("Others may then pay {count} of {sum}. One whose transfer was already made is paid twice."), "--yes")?;
     }
     let call = Call::write("ending the claim", check, "repeat the command");

@@ -54,7 +54,8 @@ pub(super) async fn run(global: &Global, file: &Path, args: &FileArgs, approval:
     let sum = |wanted| rupiah(with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add));
     let all = counted(payouts.len(), "row");
     if approval.approve {
-        let (count, sum) = (with("approved").count(), sum("approved"));
+        let count = with("approved").count();
+        let sum = sum("approved");
         note!("{count} of {all} approved, total {sum}: another clerk now runs the same command without --approve");
     } else {
         note!("{} of {all} settled now, total {}", with("settled").count(), sum("settled"));
@@ -86,7 +87,8 @@ const fn outcome(verdict: &Verdict) -> &'static str {
 
 fn describe((payout, verdict): (&Payout, &Verdict)) -> Record {
     let pending = matches!(verdict, Verdict::Pending).then(|| "it has no result yet, so its refund is still due".to_owned());
-    let (message, sheet) = (pending.or_else(|| verdict.message(payout)), payout.location.sheet);
+    let message = pending.or_else(|| verdict.message(payout));
+    let sheet = payout.location.sheet;
     let result = vec![("outcome", json!(outcome(verdict))), ("message", json!(message)), ("sheet", json!(sheet))];
     [transfers::describe(payout), result].concat()
 }

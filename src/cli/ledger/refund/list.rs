@@ -102,7 +102,8 @@ impl FilterArgs {
 
 impl Filter {
     pub(super) fn matches(&self, refund: &Refund) -> bool {
-        let (name, [from, until]) = (refund.payment.clone().unwrap_or_default(), self.period);
+        let name = refund.payment.clone().unwrap_or_default();
+        let [from, until] = self.period;
         self.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
             && self.of_account.as_ref().is_none_or(|names| names.contains(&name))
             && refund.due_at_ms >= from
@@ -116,7 +117,8 @@ impl Filter {
 
 /// Returns the payments of an account that have a refund due.
 async fn due_to_account(global: &Global, account_id: String) -> Result<HashSet<PaymentName>, Failure> {
-    let (states, mut names) = (vec![PaymentState::RefundDue.into()], HashSet::new());
+    let states = vec![PaymentState::RefundDue.into()];
+    let mut names = HashSet::new();
     let filter = ListPaymentsRequest { account_id, states, ..ListPaymentsRequest::default() };
     each_payment(global, filter, |payment| names.extend(payment.name)).await?;
     Ok(names)
@@ -128,7 +130,8 @@ pub(crate) async fn each_refund(
     filter: ListRefundsRequest,
     mut take: impl FnMut(Refund),
 ) -> Result<(), Failure> {
-    let (call, mut request) = (Call::read("listing the refunds"), ListRefundsRequest { page_size: page_size(None), ..filter });
+    let call = Call::read("listing the refunds");
+    let mut request = ListRefundsRequest { page_size: page_size(None), ..filter };
     loop {
         let page = global.admins().send(&call, RefundServiceClient::list_refunds, &request).await?;
         page.refunds.into_iter().for_each(&mut take);
@@ -145,7 +148,8 @@ impl ListArgs {
     }
 
     async fn fetch_page(&self, global: &Global, page_size: u32, page_token: String) -> Result<ListRefundsDueResponse, Failure> {
-        let (call, servers) = (Call::read("listing the refunds due"), global.admins());
+        let call = Call::read("listing the refunds due");
+        let servers = global.admins();
         let (refunds, next_page_token) = if self.held {
             let message = ListHeldRefundsRequest { page_size, page_token };
             let page = servers.send(&call, RecoveryServiceClient::list_held_refunds, &message).await?;
@@ -165,16 +169,21 @@ impl ListArgs {
 }
 
 pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> {
-    let (filter, limit) = (args.filter.resolve(global).await?, args.filter.limit);
+    let filter = args.filter.resolve(global).await?;
+    let limit = args.filter.limit;
     let columns = &COLUMNS[..COLUMNS.len() - if args.has_every_payer() { 0 } else { 2 }];
-    let (mut left, mut sum, mut withheld, mut skipped) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64, 0, 0);
+    let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
+    let mut sum = 0_i64;
+    let mut withheld = 0;
+    let mut skipped = 0;
     let page = async |page_token| {
         let mut page = args.fetch_page(global, page_size(limit.filter(|_| filter.matches_all())), page_token).await?;
         page.refunds.retain(|refund| filter.matches(refund));
         // Leave out the extra record that is fetched only to detect that there are more.
         sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
-        (left, withheld, skipped) =
-            (left.saturating_sub(page.refunds.len()), page.refunds_held, skipped + page.refunds_skipped);
+        left = left.saturating_sub(page.refunds.len());
+        withheld = page.refunds_held;
+        skipped = skipped + page.refunds_skipped;
         let records = page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
@@ -193,8 +202,8 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
     } else if args.has_every_payer() && printed.records > 0 {
         note!("warning: do not pay from this list. Pay only what `stampede refund claim` prints");
     } else if skipped > 0 {
-        let (bound, scope) =
-            (if printed.has_more { "at least " } else { "" }, if filter.matches_all() { "" } else { " before the filter" });
+        let bound = if printed.has_more { "at least " } else { "" };
+        let scope = if filter.matches_all() { "" } else { " before the filter" };
         note!(
             "left out{scope}: {bound}{}, claimed, disputed, in doubt or paid automatically; --all lists them",
             counted(skipped, "refund")

@@ -117,7 +117,8 @@ fn describe_payout(payout: &SettleRefundRequest) -> Record {
 }
 
 async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
-    let ((gateway, payment_id), amount_idr) = (args.payment.name(), args.amount_idr.unwrap_or_default());
+    let (gateway, payment_id) = args.payment.name();
+    let amount_idr = args.amount_idr.unwrap_or_default();
     let message = SettleRefundRequest { gateway, payment_id, amount_idr, reference: args.reference.unwrap_or_default() };
     if args.approval.approve {
         return approve::run(global, (&message.gateway, &message.payment_id), approve::settlement(&message)).await;

@@ -101,11 +101,14 @@ fn pays_more(old: &RefundPolicy, new: &RefundPolicy) -> bool {
 async fn newly_automatic(global: &Global, new: RefundPolicy) -> Result<(usize, i64), Failure> {
     let payers = vec![RefundPayer::Automatic.into(), RefundPayer::Portal.into()];
     let filter = ListRefundsRequest { payers, ..ListRefundsRequest::default() };
-    let (mut before, mut count, mut sum) = (HashSet::new(), 0, 0_i64);
+    let mut before = HashSet::new();
+    let mut count = 0;
+    let mut sum = 0_i64;
     each_refund(global, filter.clone(), |refund| _ = before.insert(refund.payment)).await?;
     each_refund(global, ListRefundsRequest { policy: Some(new), ..filter }, |refund| {
         if !before.contains(&refund.payment) {
-            (count, sum) = (count + 1, sum.saturating_add(refund.amount_idr));
+            count = count + 1;
+            sum = sum.saturating_add(refund.amount_idr);
         }
     })
     .await?;
@@ -129,7 +132,9 @@ pub(super) async fn set(global: &Global, args: &RefundArgs, is_confirmed: bool) 
     }
     if pays_more(&old, &new) {
         let (count, sum) = newly_automatic(global, new).await?;
-        let (count, sum, cap) = (counted(count, "refund"), rupiah(sum), rupiah(new.daily_cap_idr));
+        let count = counted(count, "refund");
+        let sum = rupiah(sum);
+        let cap = rupiah(new.daily_cap_idr);
         note!("this makes {count} of {sum} automatic now, and later ones too, up to {cap} a day");
         note!("a refund that a clerk has paid, but has neither claimed nor settled, would be paid twice");
         if !is_confirmed && !output::agrees("Change the policy?") {
@@ -169,7 +174,8 @@ mod tests {
     #[test]
     fn only_a_change_that_lets_more_money_leave_asks() {
         let on = RefundPolicy { midtrans: true, daily_cap_idr: 100, ..RefundPolicy::default() };
-        let (off, dry) = (RefundPolicy { midtrans: false, ..on }, RefundPolicy { dry_run: true, ..on });
+        let off = RefundPolicy { midtrans: false, ..on };
+        let dry = RefundPolicy { dry_run: true, ..on };
         let table = [
             (off, on, true),
             (dry, on, true),

@@ -35,7 +35,8 @@ pub(crate) struct ListArgs {
 }
 
 pub(super) async fn balance(global: &Global, account_id: String) -> Result<(), Failure> {
-    let (call, message) = (Call::read("reading the balance"), GetBalanceRequest { account_id, ..GetBalanceRequest::default() });
+    let call = Call::read("reading the balance");
+    let message = GetBalanceRequest { account_id, ..GetBalanceRequest::default() };
     let found = global.servers().send(&call, IssuanceServiceClient::get_balance, &message).await?;
     let of_series = |SeriesBalance { series_code, unused }| match global.output {
         Format::Json | Format::Yaml => json!({"series": series_code, "unused": unused}),
@@ -63,7 +64,8 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
     let is_wanted = |stamp: &UsedStamp| {
         !is_stamped || named.contains(&stamp.code) || stamp.document_sha256 == sha256 || stamp.sealed_sha256.contains(&sha256)
     };
-    let (servers, call) = (global.servers(), Call::read("listing the stamps"));
+    let servers = global.servers();
+    let call = Call::read("listing the stamps");
     let page = async |page_token| {
         request.page_token = page_token;
         let page = servers.send(&call, DocumentServiceClient::list_account_stamps, &request).await?;

@@ -101,7 +101,8 @@ fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
 /// A node of an earlier release would ignore the reference, and use a stamp. No such node is left
 /// once the cluster can record seals.
 async fn check_references_work(global: &Global) -> Result<(), Failure> {
-    let (servers, call) = (global.servers(), Call::read("checking that the cluster supports --ref"));
+    let servers = global.servers();
+    let call = Call::read("checking that the cluster supports --ref");
     let checked = servers.send(&call, DocumentServiceClient::check_sealing, &CheckSealingRequest {}).await;
     checked.map(drop).map_err(|failure| match failure.code {
         Code::Failed | Code::RefusedForSafety => Failure::new(
@@ -123,7 +124,8 @@ async fn stamp_digest(global: &Global, args: &ApplyArgs, document: &Document) ->
         // The command is idempotent, so repeating it is also the way to check the outcome.
         Call::write("stamping the document", again.clone(), again)
     };
-    let (document_sha256, document_ref) = (document.sha256.to_vec(), args.reference.clone().unwrap_or_default());
+    let document_sha256 = document.sha256.to_vec();
+    let document_ref = args.reference.clone().unwrap_or_default();
     let Some(order_id) = args.order_id.map(|id| id.to_string()) else {
         let account_id = args.account.clone().expect("clap requires an order or --account");
         let call = call(format!("--account {account_id}"));

@@ -50,7 +50,8 @@ impl Destination {
         let mut path = path.to_owned();
         if existing.is_some() {
             // A rename would replace a read-only file too.
-            let (file, mut start) = (OpenOptions::new().read(true).write(true).open(&path).map_err(unwritable)?, Vec::new());
+            let file = OpenOptions::new().read(true).write(true).open(&path).map_err(unwritable)?;
+            let mut start = Vec::new();
             file.take((bytes + CLI_PDF_GROWTH_BYTES_MAX) as u64).read_to_end(&mut start).map_err(unwritable)?;
             check_existing(&start)?;
             path = fs::canonicalize(path).map_err(unwritable)?;

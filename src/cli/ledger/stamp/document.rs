@@ -54,7 +54,8 @@ impl Document {
     /// Reads the file once, so it may be a pipe.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let read = || {
-            let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+            let mut file = File::open(path)?;
+            let mut bytes = Vec::new();
             (&file).take(PDF_HEADER_SEARCH_BYTES).read_to_end(&mut bytes)?;
             let is_pdf = bytes.windows(PDF_HEADER.len()).any(|window| window == PDF_HEADER);
             if is_pdf && file.metadata()?.len() <= CLI_PDF_BYTES_MAX {
@@ -111,7 +112,8 @@ mod tests {
     #[test]
     fn whole_file_is_hashed_and_only_a_pdf_is_kept() {
         for (start, is_kept) in [("%PDF-1.7", true), ("\r\n%PDF-1.4", true), ("PK", false)] {
-            let (file, bytes) = (tempfile::NamedTempFile::new().unwrap(), format!("{start}{}%PDF-", " ".repeat(5_000)));
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let bytes = format!("{start}{}%PDF-", " ".repeat(5_000));
             std::fs::write(&file, &bytes).unwrap();
             let document = Document::read(file.path()).unwrap();
             assert_eq!(document.sha256, Sha256Digest::from(Sha256::digest(&bytes)));

@@ -40,7 +40,8 @@ pub(super) async fn would_repeat(
     document: Sha256Digest,
     reference: Option<&str>,
 ) -> Option<bool> {
-    let (servers, call) = (global.servers(), Call::read("looking up the earlier stamp"));
+    let servers = global.servers();
+    let call = Call::read("looking up the earlier stamp");
     let account_id = match source {
         Source::Account(account_id) => account_id.clone(),
         Source::Order(id) => {

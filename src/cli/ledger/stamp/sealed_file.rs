@@ -112,7 +112,8 @@ impl SealedFile {
         if found.len() > STAMPS_PER_FILE_MAX {
             return Ok(Self { stamps: Vec::new(), has_too_many: true });
         }
-        let (servers, call) = (global.servers(), Call::read("checking a stamp"));
+        let servers = global.servers();
+        let call = Call::read("checking a stamp");
         let check = async |code: &str, document_sha256: &[u8]| {
             let request = CheckStampRequest { code: code.to_owned(), document_sha256: document_sha256.to_vec() };
             servers.send(&call, Client::check_stamp, &request).await

@@ -38,7 +38,8 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
     if save_stamped.is_some() && document.file.is_none() {
         return Err(Failure::new(Code::Usage, "--save-stamped needs a stamped PDF", "name the file instead of its code"));
     }
-    let (path, document) = (&document.file, document.read()?);
+    let path = &document.file;
+    let document = document.read()?;
     let pdf = document.as_ref().map_or(&[][..], Document::pdf);
     let file = SealedFile::verify(global, pdf).await?;
     let mut result = match typed {
@@ -64,7 +65,8 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
 /// Separates the pieces of a code from the names of files, whether those exist or not.
 fn tell_apart(words: Vec<PathBuf>) -> (Option<String>, Vec<PathBuf>) {
     let join = |words: &[PathBuf]| words.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
-    let (is_code, is_alone) = (serial_code::normalize(&join(&words)).is_ok(), words.len() == 1);
+    let is_code = serial_code::normalize(&join(&words)).is_ok();
+    let is_alone = words.len() == 1;
     let is_file = |word: &PathBuf| {
         let text = word.to_string_lossy();
         let has_extension = word.extension().is_some_and(|extension| !extension.is_empty());

@@ -13,7 +13,8 @@ fn prefix_of(portal: &KeyHolder) -> String {
 
 /// `others` are the holders of all valid keys. Portals that only have certificates are not known.
 pub(super) fn warnings(portal: &KeyHolder, others: &[KeyHolder]) -> Vec<String> {
-    let (prefix, mut warnings) = (prefix_of(portal), Vec::new());
+    let prefix = prefix_of(portal);
+    let mut warnings = Vec::new();
     if prefix.ends_with(|last: char| last.is_ascii_alphanumeric()) {
         warnings.push(format!("the prefix {prefix} has no separator at its end, so it also matches {prefix}x.buyer-1"));
     }

@@ -127,9 +127,11 @@ pub(super) async fn certificates(global: &Global, path: &Path, is_confirmed: boo
         confirm_own(global, false)?;
     }
     // No call succeeds after that which revokes the caller's own key, so only one has that key.
-    let (current, mut in_order) = (&found[0], Vec::from_iter(found.iter().filter(|it| !is_own(it))));
+    let current = &found[0];
+    let mut in_order = Vec::from_iter(found.iter().filter(|it| !is_own(it)));
     in_order.extend(found.iter().filter(|it| is_own(it)).max_by_key(|it| it.certificate.not_after));
-    let (call, mut files) = (Call::write("revoking", "stampede key list", "repeat the command"), Vec::new());
+    let call = Call::write("revoking", "stampede key list", "repeat the command");
+    let mut files = Vec::new();
     for it in in_order {
         let file = it.file.display().to_string();
         match global.admins().send(&call, Client::revoke_certificate, &request(it, &authorities)).await {
@@ -168,7 +170,8 @@ fn is_of(holder: Option<&KeyHolder>, role: Role, name: &str) -> bool {
 }
 
 pub(super) async fn name(global: &Global, role: Role, name: &str, is_confirmed: bool) -> Result<(), Failure> {
-    let (before, holder) = (listed(global).await?, format!("{} {name}", role.name()));
+    let before = listed(global).await?;
+    let holder = format!("{} {name}", role.name());
     let own_key = global.credentials.key_id().and_then(|id| before.keys.iter().find(|key| key.key_id == id));
     let own_identity = global.credentials.certificate().and_then(|own| own.identity.as_ref());
     let is_own = own_key.is_some_and(|key| is_of(key.holder.as_ref(), role, name))
@@ -227,7 +230,8 @@ pub(in crate::cli::security) fn check_name_is_usable(
         };
         let revoked = listed.revoked_names.iter().find(|it| is_of(it.holder.as_ref(), role, name));
         let Some(reusable_at) = revoked.map(reusable_at_ms).filter(|at| clock::unix_ms() < *at) else { return Ok(()) };
-        let (role, date) = (role.name(), output::date(reusable_at).unwrap_or_default());
+        let role = role.name();
+        let date = output::date(reusable_at).unwrap_or_default();
         Err(Failure::new(
             Code::RefusedForSafety,
             format!(
@@ -250,7 +254,8 @@ mod tests {
                 Certificate { subject: subject.into(), issuer: issuer.into(), ..Certificate::parse(&der).unwrap() };
             Found { file: PathBuf::new(), certificate, der }
         };
-        let (leaf, authorities) = (found("leaf", "issuing"), [found("root", "root"), found("issuing", "root")]);
+        let leaf = found("leaf", "issuing");
+        let authorities = [found("root", "root"), found("issuing", "root")];
         let sent = |count| request(&leaf, &authorities[..count]).intermediates.map(|chain| chain.certificates.len());
         assert_eq!([sent(0), sent(1), sent(2)], [None, None, Some(2)]);
     }

@@ -29,7 +29,8 @@ where
 
     /// Halts the cluster as a fork does, on evidence from the backup target.
     pub(crate) fn halt(&self, cause: HaltCause) {
-        let (node_id, log_index) = (self.inner.settings.node_id, self.inner.ledger.meta().applied.map_or(0, |at| at.index));
+        let node_id = self.inner.settings.node_id;
+        let log_index = self.inner.ledger.meta().applied.map_or(0, |at| at.index);
         let _closed = self.inner.gate.record_fork(Fork { node_id, other_node_id: 0, log_index, cause: cause.into() });
     }
 
@@ -47,7 +48,8 @@ where
     ) -> Result<(), PeerError> {
         // Read before the terms, so that they are at least the one in which it was committed.
         let committed = self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
-        let (leader_term, own) = (self.inner.gate.check_follow(leader.term)?, self.inner.log.vote());
+        let leader_term = self.inner.gate.check_follow(leader.term)?;
+        let own = self.inner.log.vote();
         let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else { return Ok(()) };
         let own = wire::vote_to_wire(&own);
         let is_second_leader = own.committed && leader.committed && own.term == leader.term && own.node_id != leader.node_id;

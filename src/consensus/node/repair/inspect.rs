@@ -43,7 +43,8 @@ where
     let _in_time = TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, inspect_all(&node)).await;
     node.inner.gate.end_start();
     node.allow_elections();
-    let (mut previous_round, mut floors) = (BTreeMap::new(), BTreeMap::new());
+    let mut previous_round = BTreeMap::new();
+    let mut floors = BTreeMap::new();
     while !node.inner.stopped.load(Ordering::Acquire) {
         if node.hears_leader() {
             previous_round.clear();
@@ -151,7 +152,9 @@ where
     /// Runs one round of a survey. If it equals the previous one, tells the nodes in repair the
     /// verdict.
     async fn survey(&self, previous_round: &mut BTreeMap<u64, NodeState>) {
-        let (me, others, voter_sets) = (self.inner.settings.node_id, self.other_members(), self.voter_sets());
+        let me = self.inner.settings.node_id;
+        let others = self.other_members();
+        let voter_sets = self.voter_sets();
         let mut states: BTreeMap<_, _> = inspect_all(self).await.into_iter().map(|(id, it)| (id, it.state)).collect();
         let silent: Vec<u64> = others.keys().copied().filter(|node_id| !states.contains_key(node_id)).collect();
         states.insert(me, self.node_state());
@@ -178,7 +181,8 @@ where
                 }
                 Verdict::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
             };
-            let (node_id, member) = (*node_id, others.get(node_id));
+            let member = others.get(node_id);
+let node_id = *node_id;
             async move {
                 match member {
                     Some(member) => drop(self.inspect(node_id, member, request).await),

@@ -30,14 +30,16 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     ledger: &S,
     now_ms: u64,
 ) -> Result<Arc<Gate>, StorageError> {
-    let (store, before) = (log.store(), log.store().integrity());
+    let store = log.store();
+    let before = log.store().integrity();
     store.update_integrity(move |record| record.add_start(now_ms)).await?;
     let run = Run { node_id, nonce: random_nonce(RT::thread_rng()), starts: store.integrity().starts };
     let distrusts = store.repair_policy().distrust_restarts && !DiskBug::TrustRestarts.is_active();
     let restart = || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
     let repair = before.unfinished().cloned().or_else(|| distrusts.then(restart));
     if let Some(repair) = &repair {
-        let (cause, detail) = (repair.cause().name(), &repair.detail);
+        let cause = repair.cause().name();
+        let detail = &repair.detail;
         tracing::warn!(
             event = "repair_started",
             cause,
@@ -46,7 +48,8 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
         );
         drop_replaced_entries::<RT, L, S>(log, ledger).await?;
     }
-    let (log, ledger) = (log.clone(), ledger.clone());
+    let log = log.clone();
+    let ledger = ledger.clone();
     let holds = move |entries| log.next_index() >= entries || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries);
     Ok(Arc::new(Gate::new(run, repair, before.fork, store.member_marks(), Box::new(holds))))
 }

@@ -48,7 +48,8 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     async fn save_progress(&self, saved: &mut Saved) -> Result<(), StorageError> {
-        let (gate, store) = (&self.inner.gate, self.inner.log.store());
+        let gate = &self.inner.gate;
+        let store = self.inner.log.store();
         self.update_marks();
         let membership = self.inner.ledger.meta().membership;
         if membership.as_ref().map(AppliedMembership::index) > saved.membership_index {
@@ -71,7 +72,8 @@ where
 
     /// On the leader, notes how many committed entries each member has acknowledged.
     fn update_marks(&self) {
-        let (gate, metrics) = (&self.inner.gate, self.inner.raft.metrics());
+        let gate = &self.inner.gate;
+        let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         for (node_id, matched) in metrics.replication.iter().flatten() {
             let entries = (*matched).min(metrics.local_committed).map_or(0, |at| at.index + 1);
@@ -91,7 +93,8 @@ where
         // Durable before it is logged, because the node may be stopped as soon as anyone knows.
         self.inner.log.store().update_integrity(move |record| record.fork = Some(fork)).await?;
         if fork.cause() != HaltCause::Nodes {
-            let (found_by, cause) = (fork.node_id, fork.cause().name());
+            let found_by = fork.node_id;
+            let cause = fork.cause().name();
             tracing::error!(
                 event = "cluster_halted",
                 found_by,
@@ -118,7 +121,8 @@ where
         // A distrusted restart is listed only if it turned out to be on an old copy.
         let old_copy = gate.old_copy().map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));
         let repair = old_copy.unwrap_or_else(|| repair.clone());
-        let (listed, now_ms) = ((repair.cause() != RepairCause::Restart).then(|| repair.clone()), self.inner.time.local_ms());
+        let listed = (repair.cause() != RepairCause::Restart).then(|| repair.clone());
+        let now_ms = self.inner.time.local_ms();
         let known_start = gate.mark_of(gate.run.node_id).map_or(0, |own| own.start);
         let finish = move |record: &mut Integrity| {
             record.forget_earlier_starts(known_start);

@@ -82,7 +82,8 @@ where
     /// Restarts a diverged node for a rebuild, if a majority is sound and has the same entries.
     /// Until then it still votes and replicates.
     pub(crate) fn rebuild_if_diverged(&self, others: &BTreeMap<u64, Inspected>) {
-        let (me, diverged) = (self.inner.settings.node_id, self.inner.divergence.diverged());
+        let me = self.inner.settings.node_id;
+        let diverged = self.inner.divergence.diverged();
         let Some(log_index) = self.inner.divergence.diverged_at(me) else { return };
         let is_sound = |node_id: &&u64| {
             !diverged.contains(node_id) && others.get(node_id).is_some_and(|it| it.same_entries_through >= Some(log_index))

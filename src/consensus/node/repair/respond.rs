@@ -66,7 +66,9 @@ where
     }
 
     pub(super) fn node_state(&self) -> NodeState {
-        let (gate, log, me) = (&self.inner.gate, &self.inner.log, self.inner.settings.node_id);
+        let gate = &self.inner.gate;
+        let log = &self.inner.log;
+        let me = self.inner.settings.node_id;
         let phase = match gate.phase() {
             Phase::Waiting => RepairPhase::Waiting,
             Phase::CatchingUp(_) => RepairPhase::CatchingUp,

@@ -56,14 +56,17 @@ where
     /// that rejected connections for a while. openraft does not renew that lease within the term.
     pub(in crate::consensus::node) fn hears_leader_again(&self) -> bool {
         let Some((term, at)) = *self.inner.leader_probe.gave_up.lock() else { return false };
-        let (settings, now) = (&self.inner.settings, TypeConfig::<RT>::now());
+        let settings = &self.inner.settings;
+        let now = TypeConfig::<RT>::now();
         // The response to a dead leader's last append may follow the probe.
         let is_renewal = |heard| heard > at + settings.heartbeat && now <= heard + settings.election_timeout_max;
         self.inner.log.term() == term && self.inner.leader_contact.last().is_some_and(is_renewal)
     }
 
     async fn replace_leader_if_dead(&self) -> Option<()> {
-        let (raft, leadership, heartbeat) = (&self.inner.raft, self.leadership(), self.inner.settings.heartbeat);
+        let raft = &self.inner.raft;
+        let leadership = self.leadership();
+        let heartbeat = self.inner.settings.heartbeat;
         let (leader, term) = leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
         let link = self.inner.links.get(leader, &leadership.member(leader)?);
         link.refuses_connections(heartbeat).await.then_some(())?;
@@ -76,7 +79,8 @@ where
         // only once it has applied its log, so one that is behind lets the others go first.
         let membership = raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = || membership.voter_ids().filter(|voter| *voter != leader);
-        let (turns, rank) = (voters().count(), voters().position(|voter| leadership.is_me(voter))?);
+        let turns = voters().count();
+        let rank = voters().position(|voter| leadership.is_me(voter))?;
         for step in limits::CAMPAIGN_LAG_STEPS_ENTRIES {
             if self.status().apply_lag() <= step {
                 break;

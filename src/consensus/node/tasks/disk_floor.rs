@@ -81,7 +81,8 @@ fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Vo
         let picked: Vec<String> = voters.iter().filter(|voter| pick(voter)).map(|voter| voter.node_id.to_string()).collect();
         picked.join(",")
     };
-    let (low, silent) = (of(|voter| voter.is_low), of(|voter| !voter.is_reachable));
+    let low = of(|voter| voter.is_low);
+    let silent = of(|voter| !voter.is_reachable);
     match refuses {
         true => tracing::error!(
             event = "new_orders_refused",

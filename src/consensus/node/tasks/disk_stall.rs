@@ -38,13 +38,16 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     stopped: Arc<AtomicBool>,
 ) {
     let leadership = Leadership::<RT>::new(raft.server_metrics());
-    let (mut synced, mut applied) = (Progress::<RT>::default(), Progress::<RT>::default());
-    let (mut leader_term, mut stepped_down_in) = (None, None);
+    let mut synced = Progress::<RT>::default();
+    let mut applied = Progress::<RT>::default();
+    let mut leader_term = None;
+    let mut stepped_down_in = None;
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
         if leader_term != leadership.my_term() {
             leader_term = leadership.my_term();
-            (synced, applied) = (Progress::default(), Progress::default());
+            synced = Progress::default();
+            applied = Progress::default();
         }
         // `|`, not `||`: both trackers must observe their progress on every pass.
         let is_stalled = synced.is_stalled(log.appends_synced()) | applied.is_stalled(applied_and_committed(&ledger, &log));

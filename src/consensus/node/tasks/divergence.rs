@@ -71,12 +71,14 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let (me, own) = (node.inner.settings.node_id, node.inner.ledger.meta());
+    let me = node.inner.settings.node_id;
+    let own = node.inner.ledger.meta();
     let Some(log_index) = own.applied.map(|applied| applied.index) else { return };
     let membership = node.inner.raft.server_metrics().borrow_watched().membership_config.membership().clone();
     let leads = node.leadership().my_term().is_some();
     let ask = |(node_id, member): (&u64, &Member)| {
-        let (node_id, link) = (*node_id, node.inner.links.get(*node_id, member));
+        let node_id = *node_id;
+let link = node.inner.links.get(node_id, member);
         async move {
             // A member that lags, is down or runs an older version is skipped in this round.
             let response =

@@ -174,7 +174,8 @@ impl Harness {
     }
 
     pub(crate) async fn submit_on_within(&self, stream: &StreamOrder, command: Command, within: Duration) -> Submitting {
-        let (proposer, stream) = (self.proposer.clone(), stream.clone());
+        let proposer = self.proposer.clone();
+        let stream = stream.clone();
         let (polled, was_polled) = oneshot::channel();
         let submitting = Config::spawn(async move {
             let mut submitting = std::pin::pin!(proposer.submit(vec![command], within, Origin::Stream(&stream)));
@@ -206,7 +207,8 @@ impl Harness {
 }
 
 pub(crate) fn place_order() -> Command {
-    let (account, series) = (AccountId::new("portal").expect("valid"), SeriesCode::new("A24").expect("valid"));
+    let account = AccountId::new("portal").expect("valid");
+    let series = SeriesCode::new("A24").expect("valid");
     let quantity = Quantity::new(1).expect("valid");
     Command::PlaceOrder { order: OrderId::from_bytes([7; 16]), account, series, quantity }
 }

@@ -168,7 +168,8 @@ fn forwarded_stream_batches_stay_in_order_and_block_no_other_request() {
 fn stream_with_a_batch_in_flight_does_not_block_another_stream() {
     simulate(async {
         let mut harness = Harness::new(Some(OTHER), []);
-        let (portal, gateway) = (StreamOrder::default(), StreamOrder::default());
+        let portal = StreamOrder::default();
+        let gateway = StreamOrder::default();
         let mut waiting = vec![harness.submit_on(&portal, place_order()).await];
         assert_eq!(harness.next_commands().await, [place_order()]);
         waiting.push(harness.submit_on(&portal, place_order()).await);

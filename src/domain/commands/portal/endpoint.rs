@@ -24,7 +24,8 @@ pub(super) fn change<V: LedgerView>(
     if in_force.checked_add(1) != Some(version) {
         return Ok(Decision::refused(step.place, Refusal::EndpointStale));
     }
-    let (changed, revision) = (step.place, revision + 1);
+    let changed = step.place;
+    let revision = revision + 1;
     let endpoint = match (known.filter(Endpoint::exists), change) {
         (Some(known), _) => {
             // Only enabling ends a hold, so that an admin can make other changes first.
@@ -61,9 +62,12 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
             endpoint.previous_secret = (*overlap_ms > 0).then(|| (old, LedgerTime(step.now.0.saturating_add(*overlap_ms))));
         }
         EndpointChange::SetState(state) => {
-            (endpoint.state, progress.problem) = (*state, None);
+            endpoint.state = *state;
+            progress.problem = None;
             if *state == EndpointState::Removed {
-                (endpoint.target, endpoint.previous_secret, progress.failures) = (EndpointTarget::default(), None, Vec::new());
+                endpoint.target = EndpointTarget::default();
+                endpoint.previous_secret = None;
+                progress.failures = Vec::new();
             }
         }
         EndpointChange::Replay(from) => {

@@ -40,9 +40,10 @@ pub(in crate::domain::commands) fn charge<V: LedgerView>(
         let unpaid = quota.unpaid + u64::from(order.quantity.get());
         Ok(Quota { unpaid, expires_by: quota.expires_by.max(order.expires_at), ..quota })
     };
-    let (of_portal, of_account) =
-        (charged(QuotaHolder::Portal(portal))?, charged(QuotaHolder::Account(order.account.clone()))?);
-    let (own, default) = (of_portal.terms(), view.quota_or_unused(QuotaHolder::Default)?.terms());
+    let of_portal = charged(QuotaHolder::Portal(portal))?;
+    let of_account = charged(QuotaHolder::Account(order.account.clone()))?;
+    let own = of_portal.terms();
+    let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
     // A limit is the most that may be unpaid, so reaching it is allowed.
     let account_limit = own.account.or(default.account).filter(|_| !PortalBug::IgnoreAccountQuota.is_active());
     Ok(if account_limit.is_some_and(|limit| of_account.unpaid > limit) {

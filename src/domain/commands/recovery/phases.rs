@@ -8,7 +8,8 @@ use crate::domain::names::Rupiah;
 use crate::domain::recovery::{OpenRecovery, RecoveryTerms, SerialLeases};
 
 pub(super) fn begin<V: LedgerView>(view: &V, step: Step, terms: RecoveryTerms) -> Result<Decision, V::Error> {
-    let (mut totals, series) = (view.totals()?, view.series_list()?);
+    let mut totals = view.totals()?;
+    let series = view.series_list()?;
     // A replacement may have doubled a stamp of an earlier lost history, so it stays in the count.
     let used = totals.stampings.saturating_sub(totals.recovery.counts.surplus_stamps);
     let stamps = totals.serials_issued.saturating_sub(used) + series.iter().map(|it| it.recovery.replacements).sum::<u64>();
@@ -17,7 +18,8 @@ pub(super) fn begin<V: LedgerView>(view: &V, step: Step, terms: RecoveryTerms) -
 
     let needs_new_key = terms.needs_new_key || awaits_new_key(&totals);
     let recovery = &mut totals.recovery;
-    (recovery.counts.unconfirmed_stamps, recovery.counts.unconfirmed_value) = (stamps, value);
+    recovery.counts.unconfirmed_stamps = stamps;
+    recovery.counts.unconfirmed_value = value;
     recovery.began_at_index = step.place.log_index;
     recovery.terms = RecoveryTerms { is_rehearsal: terms.is_rehearsal || recovery.terms.is_rehearsal, needs_new_key, ..terms };
     recovery.open.get_or_insert(OpenRecovery { since_index: step.place.log_index, since: step.now });

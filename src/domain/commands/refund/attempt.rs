@@ -163,7 +163,9 @@ impl Owed {
     }
 
     fn open(&mut self, number: u32, channel: Channel, amount: Rupiah, reference: Option<SettlementReference>) {
-        let (started, now, state) = (self.step.place, self.step.now, AttemptState::Open);
+        let started = self.step.place;
+        let now = self.step.now;
+        let state = AttemptState::Open;
         self.totals.payouts.spend(amount, now);
         self.refund.payout.attempt =
             Some(Attempt { number, channel, amount, state, started, started_at: now, sends: 1, sent_at: now, reference });

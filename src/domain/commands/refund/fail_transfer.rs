@@ -45,7 +45,8 @@ pub(super) fn decide<V: LedgerView>(
     if let Some(known) = records.payment.failure(reference) {
         return Ok(Decision::replayed(known.place, outcome(&records.payment, known.clone())));
     }
-    let (payment, refund) = (&records.payment, records.refund.as_ref());
+    let payment = &records.payment;
+    let refund = records.refund.as_ref();
     let is_settlement =
         refund.is_some_and(|it| it.payouts_by_hand(payment).iter().any(|it| it.settlement.reference == *reference));
     let is_recorded = is_settlement || payment.has_reversal(reference);
@@ -109,7 +110,8 @@ fn undo<V: LedgerView>(
     records.payment.failures.extend(dropped.into_iter().map(|it| FailedTransfer::unrecorded(it, step.place, step.now)));
 
     // 2. What is owed for void stamps, as far as the money that came back pays for it.
-    let (entitled, withdrawn) = (entitlement(view, records)?, records.payment.withdrawn());
+    let entitled = entitlement(view, records)?;
+    let withdrawn = records.payment.withdrawn();
     let came_back = reversal.as_ref().map_or(Rupiah::ZERO, |it| it.amount.minus(it.refund_part));
     let newly_owed = entitled.minus(withdrawn).minus(total).min(came_back);
 
@@ -154,7 +156,8 @@ fn pay_from_reversals(payment: &mut Payment, amount: Rupiah) -> Rupiah {
     let mut left = amount;
     for reversal in payment.reversals.iter_mut().rev() {
         let part = left.min(reversal.amount.minus(reversal.refund_part));
-        (reversal.refund_part, left) = (reversal.refund_part.plus(part), left.minus(part));
+        reversal.refund_part = reversal.refund_part.plus(part);
+        left = left.minus(part);
     }
     amount.minus(left)
 }

@@ -23,14 +23,16 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     reference: Option<DocumentRef>,
 ) -> Result<Stamped, V::Error> {
     let number = order.stamp_number(order.stamped()).expect("the order has an unused stamp");
-    let (series, recovery) = (order.series, StampingRecovery::default());
+    let series = order.series;
+    let recovery = StampingRecovery::default();
     let mut stamping =
         Stamping { order: order.id, document, series, number, place: step.place, at: step.now, recovery, reference };
     // Releases accepted any digest, so one may equal the derived key. Its record must stay.
     if reference.is_some() && view.stamping(order.id, stamping.key())?.is_some() {
         return Ok(Err(Refusal::DocumentRefReused { field: "document_sha256" }));
     }
-    let (mut totals, mut changes) = (view.totals()?, Vec::with_capacity(4));
+    let mut totals = view.totals()?;
+    let mut changes = Vec::with_capacity(4);
     if totals.recovery.has_begun() && !RestoreBug::ReuseUnconfirmedStamps.is_active() {
         let own = series_of_order(view, order.series)?;
         if totals.recovery.is_unconfirmed(&order, &own) {
@@ -38,7 +40,8 @@ pub(super) fn use_next_stamp<V: LedgerView>(
             if !totals.recovery.lease_covers(&series, series.reserved + 1) {
                 return Ok(Err(Refusal::LeaseExhausted));
             }
-            (stamping.series, stamping.number) = (series.code, series.issue_replacement());
+            stamping.series = series.code;
+            stamping.number = series.issue_replacement();
             stamping.recovery.origin = Origin::Replacement;
             changes.push(Change::Series(series));
         }

@@ -131,7 +131,8 @@ impl Chain {
     fn end_from<'a>(&'a self, start: &'a Link) -> Result<(&'a Link, &'a Record), Doubt> {
         let mut link = start;
         for _ in 0..self.links.len() {
-            let (record, here) = (link.log.newest.as_ref().ok_or(Doubt::NoLease)?, &link.log.address.location);
+            let record = link.log.newest.as_ref().ok_or(Doubt::NoLease)?;
+            let here = &link.log.address.location;
             let Some(next) = next_of(&link.log) else { return Ok((link, record)) };
             let found = self.links.iter().find(|link| link.log.newest.is_some() && link.log.address.is_same(next));
             link = match found {
@@ -147,7 +148,8 @@ impl Chain {
     }
 
     fn check_end(&self, link: &Link, record: &Record) -> Result<(), Doubt> {
-        let (target, known) = (link.log.address.location.to_string(), &self.search.known);
+        let target = link.log.address.location.to_string();
+        let known = &self.search.known;
         if !record.is_bounded && !self.is_unused(record) {
             return Err(Doubt::Unbounded { target, holder: record.holder.clone() });
         }

@@ -69,7 +69,8 @@ impl<'a> Keeper<'a> {
         if recovery.leases.target.is_none() && self.task.lease_location().is_none() {
             return Ok(None);
         }
-        let (series, now) = (view.all_series()?, Instant::now());
+        let series = view.all_series()?;
+        let now = Instant::now();
         self.sales.observe(&series, now);
         let window = self.task.settings.lease_ahead.as_secs_f64();
         let rate = |series: &Series| (series.code, self.sales.expected(series, now) as f64 / window);
@@ -104,7 +105,8 @@ impl<'a> Keeper<'a> {
     }
 
     async fn lead(&mut self, term: u64, leases: &SerialLeases, series: &[Series]) {
-        let (stats, interval) = (&self.task.stats, self.task.settings.poll_interval);
+        let stats = &self.task.stats;
+        let interval = self.task.settings.poll_interval;
         let awaits_upgrade = self.task.node.ledger().meta().cluster.level < FeatureLevel::TWO;
         stats.awaits_upgrade.store(awaits_upgrade, Ordering::Relaxed);
         let is_settled = self.settled.is_some_and(|(a, b, at)| (a, b) == (term, leases.revision) && at.elapsed() < interval);

@@ -104,7 +104,8 @@ impl Log {
     /// # Errors
     /// The target cannot be written at all.
     pub(super) async fn probe(&self) -> Result<Writes, Failure> {
-        let (location, content) = (&self.address.location, || b"This object tests conditional writes.\n".to_vec());
+        let location = &self.address.location;
+        let content = || b"This object tests conditional writes.\n".to_vec();
         let create = || in_time(location, self.target.create(PROBE, content()));
         match create().await {
             Ok(false) => return Ok(Writes::Conditional),
@@ -124,7 +125,8 @@ impl Log {
     /// The write failed. The record may exist all the same.
     pub(super) async fn append(&self, record: Record, known: u64, writes: Writes) -> Result<Option<u64>, Failure> {
         let number = self.last_number.max(known).saturating_add(1);
-        let (key, bytes) = (key(number), Record { number, ..record }.encode());
+        let key = key(number);
+        let bytes = Record { number, ..record }.encode();
         let write = async {
             match writes {
                 Writes::Conditional => self.target.create(&key, bytes.clone()).await.map(drop)?,

@@ -114,7 +114,8 @@ impl TryFrom<StoredSeries> for LeasedSeries {
     fn try_from(stored: StoredSeries) -> Result<Self, Self::Error> {
         let mut key_check = KeyCheck::default();
         hex::decode_to_slice(&stored.key_check, &mut key_check)?;
-        let (code, first) = (SeriesCode::new(&stored.code)?, StampNumber::new(stored.first_number)?);
+        let code = SeriesCode::new(&stored.code)?;
+        let first = StampNumber::new(stored.first_number)?;
         let terms = SeriesTerms::new(code, first, stored.capacity, stored.face_value_idr, stored.payment_window_ms, key_check)?;
         Ok(Self { terms, ceiling: stored.ceiling })
     }

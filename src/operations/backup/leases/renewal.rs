@@ -109,7 +109,8 @@ impl Keeper<'_> {
     /// Returns `None` if this node cannot read, or the ledger's leases are no longer `expected`.
     async fn read_ledger(&self, expected: &SerialLeases) -> Option<Ledger> {
         let read = self.task.node.read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT).await.ok()?;
-        let (totals, mut series) = (read.view.totals().ok()?, read.view.all_series().ok()?);
+        let totals = read.view.totals().ok()?;
+        let mut series = read.view.all_series().ok()?;
         series.sort_by_key(|series| series.opened);
         let point = HistoryPoint { log_index: read.index, audit_head: read.view.meta().audit_head.to_string() };
         let knows_all_series = !totals.is_restored() || totals.recovery.terms.knows_all_series;
@@ -132,7 +133,8 @@ impl Keeper<'_> {
             Some(old) => Some((old, old.probe().await?)),
             None => None,
         };
-        let (mut target, mut ceilings) = (None, Vec::new());
+        let mut target = None;
+        let mut ceilings = Vec::new();
         if let Some(new) = new {
             require_conditional_writes(new).await?;
             let record;
@@ -180,7 +182,8 @@ impl Keeper<'_> {
             record: target.map_or(0, |(_, number)| number),
             ceilings: ceilings.iter().map(|series| (series.terms.code(), series.ceiling)).collect(),
         };
-        let (location, record) = (change.target.clone().unwrap_or_default(), change.record);
+        let location = change.target.clone().unwrap_or_default();
+        let record = change.record;
         let submitted = self.task.node.set_leases(change, CALL_DEADLINE_DEFAULT).await.map_err(|error| {
             Failure::new(Code::Failed, format!("the ledger did not take the lease: {error}"), "see `stampede status`")
         })?;

@@ -52,7 +52,8 @@ impl LeaseStats {
             description,
             next_step: next.to_owned(),
         };
-        let (lease, check) = (self.lease_failure.lock().clone(), self.check_failure.lock().clone());
+        let lease = self.lease_failure.lock().clone();
+        let check = self.check_failure.lock().clone();
         let lease = lease.map(|it| problem(LEASE_FAILING, format!("the serial lease is not kept: {}", it.message), &it.next));
         let check = check.map(|it| {
             problem("history_unchecked", format!("the history is not compared with the target: {}", it.message), &it.next)

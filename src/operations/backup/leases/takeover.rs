@@ -78,7 +78,8 @@ impl Chain {
     /// A log has changed since it was read, or a write failed on which the proof or the first lease
     /// depends. The restore must not complete then.
     pub(crate) async fn take(&self, successor: &Successor) -> Result<Takeover, Failure> {
-        let (is_proven, own) = (self.proof().is_ok(), self.own_link());
+        let is_proven = self.proof().is_ok();
+        let own = self.own_link();
         let is_own = |link: &Link| own.is_some_and(|own| std::ptr::eq(own, link));
         let has_lease = own.is_some_and(|own| own.writes == Some(Ok(Writes::Conditional)));
         let lease = successor.lease_stamps.filter(|_| has_lease);
@@ -88,13 +89,15 @@ impl Chain {
             takeover.notes.push(note.to_owned());
         }
         let first_lease: Vec<_> = successor.series.iter().map(|series| series.leased(lease.unwrap_or(0))).collect();
-        let (mut series, mut restores) = (self.series(), self.restores());
+        let mut series = self.series();
+        let mut restores = self.restores();
         record::raise(&mut series, first_lease.iter().cloned());
         restores.push(self.mark_of(successor, is_proven));
         let mut links: Vec<_> = self.links.iter().collect();
         links.sort_by_key(|link| (link.log.newest.is_none() || next_of(&link.log).is_some(), !is_own(link)));
         for link in links {
-            let (log, location) = (&link.log, &link.log.address.location);
+            let log = &link.log;
+            let location = &link.log.address.location;
             let record = Record {
                 is_bounded: is_own(link) && lease.is_some(),
                 knows_all_series: successor.knows_all_series,

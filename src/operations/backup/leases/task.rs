@@ -68,7 +68,8 @@ impl Task {
     /// Halts the cluster if a restore has continued it, or has superseded the restore that made it.
     /// That needs no ledger, so any node can tell.
     pub(super) fn check_mark(&self, log: &Log) -> Result<(), Failure> {
-        let (cluster_id, location) = (self.cluster_id(), &log.address.location);
+        let cluster_id = self.cluster_id();
+        let location = &log.address.location;
         let mark = log.newest.as_ref().filter(|it| it.holder != cluster_id && it.lineage().any(|id| *id == cluster_id));
         let Some(mark) = mark.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else { return Ok(()) };
         let message = format!("a restore has marked {location}: cluster {} continues this one", mark.holder);

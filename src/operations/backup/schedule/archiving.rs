@@ -21,7 +21,8 @@ impl Tasks<'_> {
         if self.stats.archive_interval.is_zero() {
             return;
         }
-        let (mut open, mut is_failing) = (None, false);
+        let mut open = None;
+        let mut is_failing = false;
         loop {
             sleep(self.stats.archive_interval).await;
             // The end of the archive is looked up again after a failure or another leader's turn.
@@ -85,7 +86,9 @@ impl Tasks<'_> {
         indexes: RangeInclusive<u64>,
         throttle: &mut Throttle,
     ) -> Result<u64, Failure> {
-        let (mut records, mut bytes, mut next) = (Vec::new(), 0, *indexes.start());
+        let mut records = Vec::new();
+        let mut bytes = 0;
+        let mut next = *indexes.start();
         while bytes < ARCHIVE_SEGMENT_BYTES && indexes.contains(&next) {
             let mut page = self.source.audit_page(next).await.map_err(of_node)?;
             page.truncate(usize::try_from(indexes.end() - next + 1).unwrap_or(usize::MAX));
@@ -94,7 +97,8 @@ impl Tasks<'_> {
             }
             let page_bytes: usize = page.iter().map(Vec::len).sum();
             throttle.admit(page_bytes as u64).await;
-            (bytes, next) = (bytes + page_bytes, next + page.len() as u64);
+            bytes = bytes + page_bytes;
+            next = next + page.len() as u64;
             records.extend(page);
         }
         let segment = Segment::write(target, &owner.cluster_id, records, &self.settings.recipients).await?;
@@ -106,7 +110,8 @@ impl Tasks<'_> {
     /// Archives the records of `gaps` again, which the last check found in this ledger's history.
     pub(super) async fn fill_gaps(&self, gaps: &[RangeInclusive<u64>]) {
         let Some(survey) = self.last_survey().filter(|_| !gaps.is_empty()) else { return };
-        let (mut throttle, mut left) = (Throttle::new(self.schedule.bytes_per_second), ARCHIVE_REPAIR_SEGMENTS_MAX);
+        let mut throttle = Throttle::new(self.schedule.bytes_per_second);
+        let mut left = ARCHIVE_REPAIR_SEGMENTS_MAX;
         for gap in gaps {
             let mut first_index = *gap.start();
             while gap.contains(&first_index) && left > 0 {
@@ -118,7 +123,8 @@ impl Tasks<'_> {
                             last_index,
                             "lost audit records are archived again"
                         );
-                        (first_index, left) = (last_index + 1, left - 1);
+                        first_index = last_index + 1;
+                        left = left - 1;
                     }
                     Err(Failure { message, next, .. }) => {
                         self.stats.archive_failures.add(1);

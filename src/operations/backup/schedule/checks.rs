@@ -60,8 +60,10 @@ type Lag = Option<(Option<u64>, Instant)>;
 
 impl Tasks<'_> {
     pub(super) async fn survey(&self, target: Target, owner: Owner) -> Result<Survey, Failure> {
-        let (pending, now_ms) = (target.list(PENDING).await?, clock::unix_ms());
-        let (mut backups, mut refused) = (Vec::new(), None);
+        let pending = target.list(PENDING).await?;
+        let now_ms = clock::unix_ms();
+        let mut backups = Vec::new();
+        let mut refused = None;
         for (id, entry) in catalog::entries(&target, &owner).await? {
             match entry {
                 Ok(backup) => backups.push(backup),
@@ -73,7 +75,8 @@ impl Tasks<'_> {
         let is_backup_running =
             pending.iter().any(|it| !it.is_older_than(BACKUP_PRUNE_LEASE, now_ms) && !is_finished(&it.name));
         let stored = StoredFiles::list(&target).await?;
-        let (damaged, key_set) = (self.damaged.borrow(), self.settings.recipients.key_set());
+        let damaged = self.damaged.borrow();
+        let key_set = self.settings.recipients.key_set();
         let check = |backup: &Backup| check_files(backup, &stored, &damaged);
         // A backup that a wrong clock has dated ahead must not delay the next.
         let is_past = |at_ms: &u64| Duration::from_millis(at_ms.saturating_sub(now_ms)) <= BACKUP_CLOCK_TOLERANCE;
@@ -84,7 +87,9 @@ impl Tasks<'_> {
     }
 
     pub(super) async fn keep_checking(&self) {
-        let (mut led, mut next, mut lag) = (false, Instant::now(), None);
+        let mut led = false;
+        let mut next = Instant::now();
+        let mut lag = None;
         loop {
             sleep(BACKUP_POLL_INTERVAL).await;
             let leads = self.leads();
@@ -182,7 +187,8 @@ impl Tasks<'_> {
         let (Some(oldest), Some(newest), Some(end)) = (survey.backups.first(), survey.backups.last(), end) else {
             return Vec::new();
         };
-        let (damaged, key_set) = (self.damaged.borrow(), self.settings.recipients.key_set());
+        let damaged = self.damaged.borrow();
+        let key_set = self.settings.recipients.key_set();
         let intact = || segments.iter().filter(|segment| damaged.is_empty() || !damaged.contains(&segment.key()));
         // After a change of recipients, one identity must still do for a backup and what follows it.
         let is_current = newest.key_set() == key_set.as_deref();

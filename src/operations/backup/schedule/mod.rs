@@ -165,7 +165,8 @@ impl Tasks<'_> {
 
     /// Opens the target, and makes it this cluster's if it is new.
     async fn claim(&self) -> Result<(Target, Owner), Failure> {
-        let (target, identity) = (self.volume.open_or_create()?, self.source.identity());
+        let target = self.volume.open_or_create()?;
+        let identity = self.source.identity();
         let owner = catalog::claim(&target, &identity.cluster_id, &identity.cluster_name, &self.settings.recipients).await?;
         self.volume.remember()?;
         Ok((target, owner))
@@ -173,7 +174,8 @@ impl Tasks<'_> {
 
     /// Reads the owner, which must be this cluster. [`Code::NotFound`] means that there is none.
     async fn owner_of(&self, target: &Target) -> Result<Owner, Failure> {
-        let (owner, identity) = (catalog::owner(target).await?, self.source.identity());
+        let owner = catalog::owner(target).await?;
+        let identity = self.source.identity();
         owner.admit(target, &identity.cluster_id, &identity.cluster_name, &self.settings.recipients)?;
         Ok(owner)
     }

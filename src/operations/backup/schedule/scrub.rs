@@ -63,7 +63,8 @@ impl Tasks<'_> {
 
 /// Returns the objects of one round, and moves `cursor` past them.
 fn share<'a, T>(objects: &'a [T], cursor: &mut usize, size_bytes: impl Fn(&T) -> u64) -> Vec<&'a T> {
-    let (mut share, mut bytes) = (Vec::new(), 0);
+    let mut share = Vec::new();
+    let mut bytes = 0;
     while share.len() < objects.len().min(BACKUP_SCRUB_OBJECTS_MAX) && bytes < BACKUP_SCRUB_BYTES {
         *cursor %= objects.len();
         share.push(&objects[*cursor]);
@@ -79,7 +80,8 @@ mod tests {
 
     #[test]
     fn rounds_are_bounded_and_reach_every_object() {
-        let (sizes, mut cursor) = ([BACKUP_SCRUB_BYTES, 1, 2, BACKUP_SCRUB_BYTES + 1], 5);
+        let sizes = [BACKUP_SCRUB_BYTES, 1, 2, BACKUP_SCRUB_BYTES + 1];
+        let mut cursor = 5;
         let mut round = || share(&sizes, &mut cursor, |size| *size).into_iter().copied().collect::<Vec<_>>();
         assert_eq!([round(), round()], [&sizes[1..], &sizes[..1]]);
         assert!(share(&[0; 0], &mut cursor, |size| *size).is_empty());

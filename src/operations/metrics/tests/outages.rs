@@ -27,7 +27,8 @@ fn drill_metrics_count_only_the_unary_client_calls_of_drills() {
     calls.of_drills().scan_ledger.start().end(tonic::Code::Ok);
     calls.of_drills().place_order.start().end(tonic::Code::Unavailable);
     calls.of_drills().record_payment.start().end(tonic::Code::Unavailable);
-    let (mut registry, mut page) = (Registry::default(), String::new());
+    let mut registry = Registry::default();
+    let mut page = String::new();
     registry.register_collector(Box::new(Calls(calls)));
     text::encode(&mut page, &registry).unwrap();
     let mut handled = series(&page, "stampede_drill_ledger_handled_total");

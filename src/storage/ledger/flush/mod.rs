@@ -53,7 +53,8 @@ fn write_file(path: &Path, buffer: &WriteBuffer, tables: RangeInclusive<u8>) -> 
         Ok(()) | Err(_) => {}
     }
     let has_look_ups = keys::has_look_ups(*tables.start());
-    let (mut writer, mut is_open) = (SstFileWriter::create(file_options(has_look_ups)), false);
+    let mut writer = SstFileWriter::create(file_options(has_look_ups));
+    let mut is_open = false;
     for table in tables {
         let written = buffer.for_each_change(table, |key, value| {
             if !std::mem::replace(&mut is_open, true) {

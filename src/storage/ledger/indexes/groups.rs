@@ -36,7 +36,8 @@ fn split(table: Table, key: &[u8]) -> Option<(&[u8], &[u8])> {
 /// Turns the plain entries of one ledger's table into groups.
 pub(super) fn form(records: &Records<'_, impl ReadSource>, table: Table, writer: &mut Writer<'_>) -> Result<(), StorageError> {
     let stored = |key: &[u8]| keys::in_ledger(records.drill, key.to_vec());
-    let (mut current, mut ends) = (Vec::new(), None::<(Entry, Entry)>);
+    let mut current = Vec::new();
+    let mut ends = None::<(Entry, Entry)>;
     // Writes the first and the last entry of a queue, whose links were still open.
     let close = |writer: &mut Writer<'_>, prefix: &[u8], ends: Option<(Entry, Entry)>| {
         let Some((first, last)) = ends.filter(|(first, last)| first.issued != last.issued) else { return Ok(()) };

@@ -40,7 +40,8 @@ pub(super) struct IndexWriter {
 
 impl IndexWriter {
     pub(super) fn edit(&mut self, buffer: &WriteBuffer, edit: &Edit) {
-        let (before, (drill, after)) = (edit.before.as_ref().map(|change| change.in_ledger().1), edit.after.in_ledger());
+        let before = edit.before.as_ref().map(|change| change.in_ledger().1);
+        let (drill, after) = edit.after.in_ledger();
         if let Some(Change::Payment(payment)) = before
             && let Some(key) = unapplied_key(drill, payment)
         {

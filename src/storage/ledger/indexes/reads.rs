@@ -71,7 +71,8 @@ impl RocksView {
 
     fn unapplied_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
         let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::unapplied_payment(id, Some(place)));
-        let (records, mut found) = (self.records(), Vec::new());
+        let records = self.records();
+        let mut found = Vec::new();
         let mut cursor = records.range(start, end);
         cursor.seek_to_first();
         while found.len() < limit
@@ -95,7 +96,8 @@ impl RocksView {
     /// A record could not be read.
     pub fn stampings_of_order(&self, order: &Order, limit: usize) -> Result<Vec<Stamping>, StorageError> {
         let [first, last] = [0, u8::MAX].map(|byte| keys::stamping(order.id, DocumentDigest::from_bytes([byte; 32])));
-        let (mut cursor, mut found) = (self.records().range(first, keys::successor(&last)), Vec::new());
+        let mut cursor = self.records().range(first, keys::successor(&last));
+        let mut found = Vec::new();
         cursor.seek_to_first();
         while let Some(bytes) = cursor.value() {
             found.push(decode_stamping(bytes)?);
@@ -133,7 +135,8 @@ impl RocksView {
     /// A record could not be read.
     pub fn balance_page(&self, account: &AccountId, from: Option<Place>) -> Result<BalancePage, StorageError> {
         let queue = Queue { records: &self.records(), account };
-        let (mut next, mut page) = (queue.first_after(from)?, BalancePage::default());
+        let mut next = queue.first_after(from)?;
+        let mut page = BalancePage::default();
         for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {
             let Some(entry) = next else { return Ok(BalancePage { next: None, ..page }) };
             *page.unused.entry(entry.series).or_default() += u64::from(entry.stamps);

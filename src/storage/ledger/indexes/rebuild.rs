@@ -53,7 +53,8 @@ pub(in crate::storage::ledger) fn complete(generation: &Generation, meta: &Ledge
 
 /// Replaces every entry of the wanted indexes.
 pub(super) fn rebuild(generation: &Generation, is_wanted: impl Fn(Index) -> bool) -> Result<(), StorageError> {
-    let (source, mut writer) = (&**generation, Writer::new(generation));
+    let source = &**generation;
+    let mut writer = Writer::new(generation);
     let ledgers: Vec<_> =
         all_drills(source)?.into_iter().map(Some).chain([None]).map(|drill| Records { source, drill }).collect();
     let has_wanted =

@@ -25,7 +25,8 @@ pub(in crate::storage) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<Index
 }
 
 fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
-    let (kept, scanned) = (view::stored_meta(db)?.digest, digest_of_database(db)?);
+    let kept = view::stored_meta(db)?.digest;
+    let scanned = digest_of_database(db)?;
     if scanned != kept {
         return Err(corrupt("the ledger", format_args!("it has digest {kept}, but its records hash to {scanned}")));
     }
@@ -40,7 +41,8 @@ pub(in crate::storage) fn rebuild_indexes(
     faults: &[IndexFault],
 ) -> Result<(), StorageError> {
     let old = Generation::open_current(ledger_dir, MemoryBudget::default())?;
-    let (number, memory) = (old.number, old.memory);
+    let number = old.number;
+    let memory = old.memory;
     Checkpoint::new(&old).and_then(|it| it.create_checkpoint(scratch)).map_err(rocks("checkpoint the ledger"))?;
     drop(old);
     fs::rename(scratch, Generation::path(ledger_dir, number + 1)).map_err(io("rename a checkpoint"))?;

@@ -61,14 +61,16 @@ impl RocksView {
 
     /// The newest order first, and its newest stamping first.
     fn stamps_by_order(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
-        let (account, from) = (&query.account, query.from);
+        let account = &query.account;
+        let from = query.from;
         let (_, end) = keys::of_account(keys::Table::PlacedOrders, account);
         let mut cursor =
             self.records().scan(keys::placed_order(account, from.map_or(keys::LAST_PLACE, |from| from.order)), end);
         cursor.seek_to_first();
         // A receipt can add a stamping that its order does not count.
         let is_restored = self.totals()?.recovery.has_begun();
-        let (mut page, mut examined) = (StampPage::default(), 0);
+        let mut page = StampPage::default();
+        let mut examined = 0;
         while let Some(id) = cursor.value() {
             let order = self.indexed_order(account, keys::decode_order_value(id)?)?;
             if examined >= limits::LIST_RECORDS_EXAMINED_MAX {
@@ -100,7 +102,8 @@ impl RocksView {
             self.records().read(head, |value| keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default()))?;
         let from = query.from.map(|from| from.stamping).filter(|from| Some(*from) > first);
         let [start, end] = [from, Some(keys::LAST_PLACE)].map(|place| keys::account_stamping(&query.account, key, place));
-        let (mut cursor, mut page) = (self.records().range(start, end), StampPage::default());
+        let mut cursor = self.records().range(start, end);
+        let mut page = StampPage::default();
         cursor.seek_to_first();
         // Only a reference's other documents are skipped, and each of those needs a restore.
         while page.next.is_none()

@@ -32,7 +32,8 @@ pub(super) fn broken(what: &str) -> StorageError {
 impl Entry {
     /// Returns the entry of an issued order, as a queue of its own.
     pub(super) fn of(order: &Order) -> Option<Self> {
-        let (issued, stamps) = (order.issue()?.place, order.unused_stamps());
+        let issued = order.issue()?.place;
+        let stamps = order.unused_stamps();
         Some(Self { issued, previous: issued, next: issued, order: order.id, series: order.series, stamps })
     }
 
@@ -57,7 +58,8 @@ impl Entry {
             let place = |nth: usize| keys::decode_place(value.get(..nth * PLACE_BYTES)?).ok();
             let (order, rest) = value.get(3 * PLACE_BYTES..)?.split_first_chunk()?;
             let (series, stamps) = rest.split_last_chunk()?;
-            let (order, series) = (OrderId::from_bytes(*order), SeriesCode::new(str::from_utf8(series).ok()?).ok()?);
+            let order = OrderId::from_bytes(*order);
+            let series = SeriesCode::new(str::from_utf8(series).ok()?).ok()?;
             Some(Self {
                 issued: place(1)?,
                 previous: place(2)?,

@@ -46,7 +46,8 @@ pub struct TableHashes(Mutex<HashMap<TableIdentity, SnapshotFile>>);
 impl TableHashes {
     fn hash_files(&self, dir: &Path) -> Result<Vec<SnapshotFile>, StorageError> {
         let mut known = self.0.lock();
-        let (mut files, mut tables) = (Vec::new(), HashMap::new());
+        let mut files = Vec::new();
+        let mut tables = HashMap::new();
         for name in list_dir(dir)? {
             let path = dir.join(&name);
             let stat = fs::metadata(&path).map_err(io("read a checkpoint's file"))?;

@@ -155,7 +155,8 @@ impl RocksSnapshot {
     /// name may recur in another generation, but an inode cannot while this snapshot links to it.
     fn linked_table(&self, name: &str, path: &Path) -> Option<SnapshotFile> {
         let table = self.file(name).filter(|file| is_table(file))?;
-        let (ours, theirs) = (fs::metadata(self.dir().join(name)).ok()?, fs::metadata(path).ok()?);
+        let ours = fs::metadata(self.dir().join(name)).ok()?;
+        let theirs = fs::metadata(path).ok()?;
         ((ours.dev(), ours.ino()) == (theirs.dev(), theirs.ino())).then(|| table.clone())
     }
 
@@ -166,7 +167,8 @@ impl RocksSnapshot {
         let dir = self.dir();
         create_dir(target)?;
         for file in &self.manifest().files {
-            let (from, to) = (dir.join(&file.name), target.join(&file.name));
+            let from = dir.join(&file.name);
+            let to = target.join(&file.name);
             if is_table(file) {
                 fs::hard_link(&from, &to).map_err(io("link a snapshot's file"))?;
             } else {
@@ -288,7 +290,8 @@ impl Snapshots {
             remove_dir(building)?;
             return Ok(same);
         }
-        let (mut files, previous) = (Vec::new(), self.newest());
+        let mut files = Vec::new();
+        let previous = self.newest();
         for name in list_dir(building)? {
             let path = building.join(&name);
             if let Some(unchanged) = previous.as_ref().and_then(|previous| previous.linked_table(&name, &path)) {

@@ -45,7 +45,8 @@ impl ReceivedTables {
 
     /// Adds a table in `dir` that is verified and synced.
     pub(super) fn keep(&self, table: &SnapshotFile, dir: &Path) -> Result<(), StorageError> {
-        let (mut state, key) = (self.state.lock(), key_of(table));
+        let mut state = self.state.lock();
+        let key = key_of(table);
         create_dir(&self.dir)?;
         remove_file(&self.dir.join(&key))?;
         fs::hard_link(dir.join(&table.name), self.dir.join(&key)).map_err(io("link a snapshot's file"))?;
@@ -61,7 +62,8 @@ impl ReceivedTables {
         incoming: &RocksSnapshot,
         own: Option<&RocksSnapshot>,
     ) -> Result<Vec<SnapshotFile>, StorageError> {
-        let (dir, files) = (incoming.dir(), &incoming.manifest().files);
+        let dir = incoming.dir();
+        let files = &incoming.manifest().files;
         self.retain(&files.iter().map(key_of).collect())?;
         let own = own.iter().flat_map(|own| own.manifest().files.iter().map(|file| (key_of(file), own.dir().join(&file.name))));
         let own: HashMap<String, PathBuf> = own.collect();
@@ -76,8 +78,10 @@ impl ReceivedTables {
 
     /// Returns false if there is no intact copy of the table.
     fn link(&self, table: &SnapshotFile, own: Option<&PathBuf>, dir: &Path) -> Result<bool, StorageError> {
-        let (key, target) = (key_of(table), dir.join(&table.name));
-        let (cached, is_verified) = (self.dir.join(&key), self.state.lock().verified.contains(&key));
+        let key = key_of(table);
+        let target = dir.join(&table.name);
+        let cached = self.dir.join(&key);
+        let is_verified = self.state.lock().verified.contains(&key);
         if is_verified {
             return Ok(fs::hard_link(cached, target).is_ok());
         }

@@ -36,7 +36,8 @@ impl RocksSnapshot {
         before_last_chunk: fn(&Self) -> Result<(), StorageError>,
     ) -> ReceiverStream<Result<Bytes, StorageError>> {
         let (chunks, stream) = mpsc::channel(limits::SNAPSHOT_CHUNKS_AHEAD);
-        let (snapshot, errors) = (self.clone(), chunks.clone());
+        let snapshot = self.clone();
+        let errors = chunks.clone();
         let send = move || {
             let mut left: u64 = files.iter().map(|file| file.size_bytes).sum();
             for file in &files {

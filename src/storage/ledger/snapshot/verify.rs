@@ -37,7 +37,8 @@ impl RocksSnapshot {
     pub(super) fn verify_records(&self) -> Result<(), StorageError> {
         let mut is_verified = lock(&self.shared.records_verified);
         if !*is_verified {
-            let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
+            let promised = self.meta().digest;
+            let scanned = digest_of_checkpoint(&self.dir())?;
             if scanned != promised {
                 let cause = format_args!("the manifest has digest {promised}, but the records hash to {scanned}");
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));

@@ -68,7 +68,8 @@ impl DiskReplay {
 
     fn submit(&mut self) -> Result<(), VerifyError> {
         self.wait()?;
-        let (page, ledger) = (std::mem::take(&mut self.page), self.ledger.clone());
+        let page = std::mem::take(&mut self.page);
+        let ledger = self.ledger.clone();
         self.in_flight = Some(thread::Builder::new().spawn(move || page.apply(&ledger)).map_err(io("start a thread"))?);
         Ok(())
     }
@@ -109,7 +110,8 @@ struct Page {
 impl Page {
     fn apply(self, ledger: &RocksLedger) -> Result<(), VerifyError> {
         let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else { return Ok(()) };
-        let (first, index) = (first.position.index, last.position.index);
+        let first = first.position.index;
+        let index = last.position.index;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(io("start a runtime"))?;
         runtime.block_on(ledger.apply(self.entries))?;
         let meta = ledger.meta();

@@ -74,7 +74,8 @@ pub struct Verifier {
 
 impl Verifier {
     fn new(store: Store) -> Self {
-        let (expected, chain) = (Vec::new(), Chain::from_genesis());
+        let expected = Vec::new();
+        let chain = Chain::from_genesis();
         Self { store, state_dir: None, _scratch: None, expected, resumed_after: None, chain, last_index: None, failed: None }
     }
 

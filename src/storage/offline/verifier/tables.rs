@@ -141,7 +141,8 @@ impl Tables for DiskTables<'_> {
                 let Some(reference) = stamping.reference else { return Ok(()) };
                 // Stampings are stored by order, so these look-ups are in key order too.
                 let Some(Order { account, .. }) = self.scan.view().order(stamping.order)? else { return Ok(()) };
-                let (index, offset) = (stamping.place.log_index.to_be_bytes(), stamping.place.offset.to_be_bytes());
+                let index = stamping.place.log_index.to_be_bytes();
+                let offset = stamping.place.offset.to_be_bytes();
                 let key = [format!("{account} {reference} ").as_bytes(), &index, &offset].concat();
                 insert(key, &pair(account.as_str().as_bytes(), value))
             })

@@ -41,7 +41,9 @@ impl Survey {
     }
 
     pub(super) async fn run(self: Arc<Self>) -> Surveyed {
-        let (status, begun, sampled_at_ms) = (self.admin.node().status(), Instant::now(), wire::ms(clock::unix_ms()));
+        let status = self.admin.node().status();
+        let begun = Instant::now();
+        let sampled_at_ms = wire::ms(clock::unix_ms());
         let me = status.node_id;
         let own = summary::of(self.admin.node(), &self.admin.calls, Some(&*self.diagnostics));
         let mut sample = Sample::from([(me, (begun, own))]);
@@ -84,7 +86,8 @@ impl Survey {
 
     /// Returns the probes of these members, and closes those of all others.
     fn probes_of<'a>(&self, members: impl Iterator<Item = &'a MemberStatus>) -> BTreeMap<Target, Arc<PeerProbe>> {
-        let (peers, mut probes) = (&self.admin.peers, self.probes.lock());
+        let peers = &self.admin.peers;
+        let mut probes = self.probes.lock();
         let probe = |member: &MemberStatus| {
             let target = (member.node_id, peers.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()));
             let probe = probes.get(&target).cloned().unwrap_or_else(|| Arc::new(peers.probe(target.0, &target.1)));

@@ -35,7 +35,9 @@ pub(super) fn read(view: &RocksView, id: OrderId, shows_documents: bool) -> Resu
     let order = view.order(id)?;
     let paid = view.payments_of_order(id, limits::SEARCH_PAYMENTS_MAX)?;
     let corrections = view.corrections_page(limits::SEARCH_CORRECTIONS_MAX, |correction| correction.order == id)?;
-    let (mut events, mut refunds, context) = (Vec::new(), Vec::new(), wire::refund_context(&view.totals()?));
+    let mut events = Vec::new();
+    let mut refunds = Vec::new();
+    let context = wire::refund_context(&view.totals()?);
     let stampings = order.as_ref().map_or(Ok(Vec::new()), |order| view.stampings_of_order(order, usize::MAX))?;
     let seals = seals_of(view, &stampings, shows_documents)?;
     let is_incomplete = paid.has_more || corrections.next.is_some() || seals.len() > limits::SEARCH_SEALS_MAX;
@@ -150,7 +152,8 @@ fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<T
 
 /// The wrong entry has left the ledger, so its time comes from the audit trail.
 fn of_correction(view: &RocksView, correction: &Correction) -> Result<[Timed; 2], StorageError> {
-    let (entered_at, shown) = (view.ledger_time_at(correction.entry.log_index)?, wire::correction(correction));
+    let entered_at = view.ledger_time_at(correction.entry.log_index)?;
+    let shown = wire::correction(correction);
     Ok([
         (correction.entry, entered_at, Event::WrongEntry(shown.clone())),
         (correction.place, correction.at, Event::Correction(shown)),

@@ -33,7 +33,8 @@ pub(super) fn shed(node: &ClusterNode, calls: &CallMetrics) -> Vec<ShedCalls> {
 /// Keeps the history in `calls` current until the node stops. It reads only counters.
 pub(super) async fn keep_sampling(node: ClusterNode, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) {
     let take = || {
-        let (at, shed) = (Instant::now(), shed(&node, &calls).iter().map(|class| class.calls).sum::<u64>());
+        let at = Instant::now();
+        let shed = shed(&node, &calls).iter().map(|class| class.calls).sum::<u64>();
         (at, Sample::from([(0, (at, summary::of(&node, &calls, None)))]), shed)
     };
     let sampling = async {

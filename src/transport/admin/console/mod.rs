@@ -74,7 +74,8 @@ impl ConsoleService for Console {
     }
 
     async fn search(&self, request: Request<admin::SearchRequest>) -> Result<Response<admin::SearchResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let respond = async { Ok(Response::new(search::run(&self.admin, &request.get_ref().query, &rights, within).await?)) };
         self.admin.calls.search.count(respond).await
     }

@@ -37,7 +37,8 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
     // A refund whose settlement was corrected is last in the index, but keeps its age.
     aged.sort_by_key(|refund| refund.due_at);
     let by_reason = || view.refunds_due_by_reason().by_reason();
-    let (all, covered) = (sum(by_reason().map(|(_, due)| due)), sum(aged.iter().map(total_of)));
+    let all = sum(by_reason().map(|(_, due)| due));
+    let covered = sum(aged.iter().map(total_of));
     let rest = DueTotal { refunds: all.refunds - covered.refunds, amount_idr: all.amount_idr - covered.amount_idr };
     let of_reason =
         |(reason, due): (RefundReason, DueTotal)| DueByReason { reason: wire::refund_reason(reason).into(), due: to_wire(due) };
@@ -71,7 +72,9 @@ struct Statuses {
 
 /// Groups `refunds` by status, and lists the first `listed` that a clerk may pay and may not pay.
 fn statuses(view: &RocksView, context: &RefundContext, refunds: &[Refund], listed: usize) -> Result<Statuses, StorageError> {
-    let (mut groups, mut by_hand, mut others) = (BTreeMap::<_, DueTotal>::new(), Vec::new(), Vec::new());
+    let mut groups = BTreeMap::<_, DueTotal>::new();
+    let mut by_hand = Vec::new();
+    let mut others = Vec::new();
     for refund in refunds {
         // A refund without its payment is a finding of `check invariants`.
         let Some(payment) = view.payment(&refund.payment)? else { continue };

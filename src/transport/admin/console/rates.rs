@@ -16,7 +16,8 @@ pub(super) fn orders_per_second(before: &Sample, now: &Sample) -> Option<f64> {
         let current = sample.values().filter(|(_, summary)| summary.report.as_ref().is_some_and(|it| it.leader_id != 0));
         current.filter_map(|(at, summary)| Some((summary.orders?, *at))).max()
     };
-    let ((earlier, since), (orders, at)) = (furthest(before)?, furthest(now)?);
+    let (earlier, since) = furthest(before)?;
+    let (orders, at) = furthest(now)?;
     let seconds = at.saturating_duration_since(since).as_secs_f64();
     (seconds > 0.0).then(|| orders.saturating_sub(earlier) as f64 / seconds)
 }
@@ -63,7 +64,8 @@ mod tests {
 
     #[test]
     fn order_rate_follows_the_furthest_node_that_has_a_leader() {
-        let (start, none) = (Instant::now(), [0; 3]);
+        let start = Instant::now();
+        let none = [0; 3];
         let now = sample(start + Duration::from_secs(4), &[(1, 0, 130, none), (1, 0, 140, none)]);
         assert_eq!(orders_per_second(&sample(start, &[(1, 0, 100, none), (1, 0, 90, none)]), &now), Some(10.0));
         assert_eq!(orders_per_second(&sample(start, &[(0, 0, 5, none)]), &now), None, "a node that catches up");

@@ -79,7 +79,9 @@ struct Found {
 }
 
 pub(super) async fn run(admin: &Admin, typed: &str, rights: &Rights, within: Duration) -> Result<SearchResponse, Failure> {
-    let (until, handler, query) = (Instant::now() + within, &admin.handler, Query::parse(typed)?);
+    let until = Instant::now() + within;
+    let handler = &admin.handler;
+    let query = Query::parse(typed)?;
     let left = || until.saturating_duration_since(Instant::now());
     let mut stamp = None;
     if let Some(code) = query.code.clone() {

@@ -20,7 +20,8 @@ pub(in crate::transport) fn of(
     calls: &CallMetrics,
     diagnostics: Option<&dyn Diagnostics>,
 ) -> SummaryResponse {
-    let (status, repairs) = (node.status(), node.repair_report());
+    let status = node.status();
+    let repairs = node.repair_report();
     let recent = &repairs.history[repairs.history.len().saturating_sub(CONSOLE_REPAIRS_MAX)..];
     let mut report = NodeReport {
         role: status::role(&status).into(),

@@ -181,7 +181,8 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
     let is_reversed = matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
     let returned = status.returned(amount).filter(|_| is_reversed);
     let reversal = returned.as_ref().map(|returned| returned.of(about.payment.clone()));
-    let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
+    let extends = parse_extended_order(&signed.order_id);
+    let is_ambiguous = has_another_split(&signed);
     let transaction = status.transaction_id();
     let charge = Charge {
         order_id: signed.order_id,
@@ -267,7 +268,8 @@ enum Meaning {
 
 /// Interprets a transaction status together with the signed status code.
 fn interpret(status_code: &str, status: &Status) -> Meaning {
-    let (transaction_status, fraud) = (status.transaction_status.as_str(), status.fraud_status.as_deref());
+    let transaction_status = status.transaction_status.as_str();
+    let fraud = status.fraud_status.as_deref();
     let words = || match fraud {
         Some(fraud) => format!("{transaction_status} with status_code {status_code} and fraud_status {fraud}"),
         None => format!("{transaction_status} with status_code {status_code}"),

@@ -66,7 +66,8 @@ pub(in crate::transport::gateways) struct Listed {
 impl Listed {
     pub(super) fn read(refund: &Value) -> Option<Self> {
         let text = |name: &str| refund.get(name).and_then(Value::as_str).unwrap_or_default();
-        let (key, amount) = (text("refund_key").to_owned(), rupiah(refund.get("refund_amount")?)?);
+        let key = text("refund_key").to_owned();
+        let amount = rupiah(refund.get("refund_amount")?)?;
         Some(Self { key, amount, is_confirmed: !text("bank_confirmed_at").is_empty() })
     }
 }

@@ -72,7 +72,8 @@ impl SnapKey {
 
 /// Removes the white space outside strings. Everything else keeps its bytes and its order.
 fn minify(body: &[u8]) -> Vec<u8> {
-    let (mut is_in_string, mut is_escaped) = (false, false);
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     let is_kept = |byte: &u8| {
         is_in_string ^= *byte == b'"' && !is_escaped;
         is_escaped = is_in_string && *byte == b'\\' && !is_escaped;
@@ -84,7 +85,8 @@ fn minify(body: &[u8]) -> Vec<u8> {
 /// Returns the body in the form in which it is signed.
 pub(crate) fn authenticate(path: &str, headers: &HeaderMap, body: &[u8], keys: &[SnapKey]) -> Result<Vec<u8>, Rejected> {
     let header = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let (body, signature) = (minify(body), BASE64_STANDARD.decode(header(SnapService::SIGNATURE_HEADER)).unwrap_or_default());
+    let body = minify(body);
+    let signature = BASE64_STANDARD.decode(header(SnapService::SIGNATURE_HEADER)).unwrap_or_default();
     let signed = format!("POST:{path}:{}:{}", hex::encode(Sha256::digest(&body)), header(TIMESTAMP_HEADER));
     let verifies = |key: &SnapKey| {
         UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, &key.0).verify(signed.as_bytes(), &signature).is_ok()
@@ -179,8 +181,8 @@ fn returned(body: &Value, gross: Rupiah) -> Option<Returned> {
 pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> Result<Notification, Rejected> {
     let body: Value = parse(body).map_err(|why| why.authenticated(NotificationIds::default()))?;
     let form = Form::of(service, &body);
-    let (payment, order) =
-        (charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order), order_of(Source::Midtrans, foreign, form.order));
+    let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order);
+    let order = order_of(Source::Midtrans, foreign, form.order);
     let transaction = form.transaction.and_then(|id| PaymentId::new(id).ok());
     let about = NotificationIds {
         payment: payment.clone().ok(),
@@ -191,7 +193,8 @@ pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> R
     let amount = super::amount_of(form.amount.text).filter(|_| check_currency(form.currency).is_ok());
     let words = |name: &str| format!("{name} with the SNAP status {}", form.status.unwrap_or("missing"));
     let confirmed = |amount, returned| {
-        let (transaction, method) = (transaction.clone(), Some(form.method));
+        let transaction = transaction.clone();
+        let method = Some(form.method);
         ChargeStatus::Paid(Confirmed { amount, fee: None, returned, transaction, method, is_sole_link: false, has_twin: false })
     };
     let (failed_refunds, have_all_failed) = failed_refunds(&body);

@@ -91,12 +91,14 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
         "404" => return Ok(Some(ChargeStatus::NotFound)),
         other => return Err(format!("status_code {other:?}")),
     }
-    let (status, is_ours) = (&current.status, current.describes(charge, asked));
+    let status = &current.status;
+    let is_ours = current.describes(charge, asked);
     if !is_ours && *asked != AskedBy::Order {
         return Ok(Some(ChargeStatus::NotFound));
     }
     let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
-    let (returned, transaction) = (status.returned(amount), status.transaction_id());
+    let returned = status.returned(amount);
+    let transaction = status.transaction_id();
     match interpret(&current.status_code, status) {
         Meaning::Paid => {}
         Meaning::Other(ReportedStatus::Reversed(_)) if returned.is_some() => {}
@@ -117,7 +119,8 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
         return Ok(Some(ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))));
     };
     let is_sole_link = *asked != AskedBy::Order && current.order_id != charge.order_id;
-    let (fee, method) = (status.fee(amount), status.method());
+    let fee = status.fee(amount);
+    let method = status.method();
     Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee, returned, transaction, is_sole_link, has_twin: false, method })))
 }
 
@@ -137,7 +140,8 @@ mod tests {
         gross_amount: &str,
         status: &str,
     ) -> Result<Option<ChargeStatus>, String> {
-        let (amount, transaction) = (Some(Rupiah::from_idr(20_000)), PaymentId::new("T1").ok());
+        let amount = Some(Rupiah::from_idr(20_000));
+        let transaction = PaymentId::new("T1").ok();
         let charge = Charge { amount, transaction, ..Charge::of_order(OrderId::parse(ORDER).unwrap()) };
         let transaction = if *asked == AskedBy::Order { "T2" } else { "T1" };
         let body = json!({
@@ -148,7 +152,8 @@ mod tests {
     }
 
     fn paid(returned: Option<Returned>, transaction: &str, is_sole_link: bool) -> Result<Option<ChargeStatus>, String> {
-        let (amount, transaction) = (Rupiah::from_idr(20_000), PaymentId::new(transaction).ok());
+        let amount = Rupiah::from_idr(20_000);
+        let transaction = PaymentId::new(transaction).ok();
         let confirmed = Confirmed { amount, fee: None, returned, transaction, is_sole_link, has_twin: false, method: None };
         Ok(Some(ChargeStatus::Paid(confirmed)))
     }

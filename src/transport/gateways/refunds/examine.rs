@@ -34,7 +34,8 @@ impl Progress {
     fn see(&mut self, attempt: Option<&Attempt>) {
         let request = attempt.map(|attempt| (attempt.number, attempt.sends));
         if request != self.seen.map(|(request, _)| request) {
-            (self.seen, self.polls) = (request.map(|request| (request, Instant::now())), 0);
+            self.seen = request.map(|request| (request, Instant::now()));
+            self.polls = 0;
         }
     }
 
@@ -141,7 +142,8 @@ impl<N: LedgerNode> Refunder<N> {
             (Err(_), Some(attempt)) => return self.record(records, fail(attempt, Obstacle::NotReceived, None), progress).await,
             (Err(_), None) => return Ok(Next::Later),
         };
-        (progress.seen, progress.polls) = (Some(((number, sends), Instant::now())), 0);
+        progress.seen = Some(((number, sends), Instant::now()));
+        progress.polls = 0;
         let Transfer { reference, amount, state, .. } = match self.request(records, found, (number, amount), permit).await? {
             Sent::Unknown(why) => return Ok(Next::AfterFailure(why)),
             Sent::Rejected(obstacle, code) => {
@@ -149,7 +151,8 @@ impl<N: LedgerNode> Refunder<N> {
                 if sends > 1 && !self.has_no_transfer(records).await? {
                     return Ok(Next::Later);
                 }
-                let (payment, obstacle) = (&records.payment.name, records.explain(obstacle, found.statement()));
+                let payment = &records.payment.name;
+                let obstacle = records.explain(obstacle, found.statement());
                 tracing::info!(event = "refund_rejected", %payment, code, obstacle = obstacle.name(), "the gateway paid nothing");
                 let next =
                     self.record(records, RefundStep::Fail { number, sends, obstacle, reference: None }, progress).await?;
@@ -195,7 +198,8 @@ impl<N: LedgerNode> Refunder<N> {
             Taken::Done if is_news => return Ok(Next::AtOnce),
             // The gateway has paid what the ledger cannot record.
             Taken::Refused(refusal @ (Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::ReversalReused { .. })) => {
-                let (payment, obstacle) = (&records.payment.name, Obstacle::BooksDiffer);
+                let payment = &records.payment.name;
+                let obstacle = Obstacle::BooksDiffer;
                 tracing::warn!(event = "refund_needs_clerk", %payment, obstacle = obstacle.name(), "{refusal}");
                 if let Some(step) = records.defer(obstacle).filter(|_| records.open().is_none()) {
                     self.take(records, step).await?;
@@ -208,7 +212,8 @@ impl<N: LedgerNode> Refunder<N> {
 
     /// Records the end of an open link. One that is no longer owed is voided, if it still can be.
     async fn follow_link(&self, records: &Records, attempt: &Attempt) -> Result<Next, Failure> {
-        let (xendit, id) = (self.xendit()?, attempt.reference.as_ref().map_or("", |id| id.as_str()));
+        let xendit = self.xendit()?;
+        let id = attempt.reference.as_ref().map_or("", |id| id.as_str());
         let found = xendit.link(id, self.deadline()).await.map_err(|why| unavailable(Source::Xendit, &why))?;
         let mut link = found.ok_or_else(|| unavailable(Source::Xendit, "an open payout link was not found"))?;
         if link.is_unclaimed

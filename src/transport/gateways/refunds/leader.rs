@@ -61,7 +61,8 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     async fn run_for(self: &Arc<Self>, source: Source, state: &(impl Fn() -> (N::View, Option<u64>) + Sync)) {
-        let (mut work, mut ticks) = (None::<Work>, interval(limits::REFUND_SCAN_INTERVAL));
+        let mut work = None::<Work>;
+        let mut ticks = interval(limits::REFUND_SCAN_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let examined = async { work.as_mut()?.examinations.join_next().await };
@@ -90,7 +91,8 @@ impl<N: LedgerNode> Refunder<N> {
         let Some(conditions) = term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term)) else {
             return *work = None;
         };
-        let (view, now) = (Arc::new(view), Instant::now());
+        let view = Arc::new(view);
+        let now = Instant::now();
         let work = match work {
             Some(work) if work.conditions.term == conditions.term => work,
             _ => work.insert(Work {
@@ -169,7 +171,8 @@ impl<N: LedgerNode> Refunder<N> {
 
 /// Returns `None` if no refund can need the leader.
 fn conditions(totals: &Totals, source: Source, term: u64) -> Option<Conditions> {
-    let (policy, is_recovery_open) = (totals.payouts.policy, totals.recovery.open.is_some());
+    let policy = totals.payouts.policy;
+    let is_recovery_open = totals.recovery.open.is_some();
     let has_had_attempt = totals.payouts.day > 0;
     let may_have_work = is_needed(&policy, source) || is_recovery_open || has_had_attempt;
     (may_have_work && !totals.recovery.terms.is_rehearsal).then_some(Conditions { term, policy, is_recovery_open })
@@ -187,7 +190,8 @@ impl Work {
         if progress.failures > 1 {
             self.pace.discount(Instant::now());
         } else if self.pace.note(failure.is_some(), Instant::now()) {
-            let (gateway, reason) = (source.name(), failure.unwrap_or_default());
+            let gateway = source.name();
+            let reason = failure.unwrap_or_default();
             tracing::warn!(
                 event = "refunds_paused",
                 gateway,

@@ -52,12 +52,14 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
         &self,
         request: Request<v1::RequestPayoutLinkRequest>,
     ) -> Result<Response<v1::RequestPayoutLinkResponse>, Status> {
-        let (rights, within) = (Rights::of(&request), deadline::budget(request.metadata()));
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request.into_inner();
         let requested = async {
             let name = validate::payment_name(&gateway, &payment_id).map_err(Failure::from)?;
             check_email(&email)?;
-            let (refunder, shown) = (Arc::clone(&self.refunder), name.to_string());
+            let refunder = Arc::clone(&self.refunder);
+            let shown = name.to_string();
             let full = |_| Failure::new(Reason::Overloaded, "too many payout links are being made");
             let slot = Arc::clone(&refunder.link_requests).try_acquire_owned().map_err(full)?;
             // Xendit states a link's id only once, so the work outlives a caller that gives up.
@@ -197,7 +199,8 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     async fn create_link(&self, records: &Records, email: &str, rights: &Rights) -> Result<Link, Failure> {
-        let (step, payment) = (self.link_step(records).await?, &records.payment.name);
+        let step = self.link_step(records).await?;
+        let payment = &records.payment.name;
         let (number, channel, amount, is_first) = match (&step, records.open()) {
             (&RefundStep::Start { number, channel, amount }, _) => (number, channel, amount, true),
             (_, Some(attempt)) => (attempt.number, attempt.channel, attempt.amount, false),
@@ -249,7 +252,8 @@ impl<N: LedgerNode> Refunder<N> {
     /// # Errors
     /// Xendit or the ledger is unavailable: the notification has to be sent again.
     pub(crate) async fn link_notified(&self, payout_id: &str, within: Duration) -> Result<LinkNotice, Failure> {
-        let (deadline, xendit) = (Instant::now() + within, self.xendit()?);
+        let deadline = Instant::now() + within;
+        let xendit = self.xendit()?;
         let unknown = |why: &str| Ok(LinkNotice::Unknown(why.to_owned()));
         let Some(id) = id(&payout_id.into()) else { return unknown("the payout has no valid id") };
         let recorded = async {

@@ -49,7 +49,8 @@ impl Midtrans {
     /// # Errors
     /// It is unknown whether Midtrans has the payment.
     pub(super) async fn inspect(&self, payment: &Payment, deadline: Instant) -> Result<Option<(Statement, Route)>, String> {
-        let (secrets, own) = (self.secrets.load_full(), &payment.name.payment_id);
+        let secrets = self.secrets.load_full();
+        let own = &payment.name.payment_id;
         let is_known_there = |id: &&PaymentId| !["foreign-", "sha256-", "."].iter().any(|it| id.as_str().starts_with(it));
         let mut not_found = Ok(None);
         let ids = payment.aliases.iter().chain([own]).filter(is_known_there);
@@ -117,7 +118,9 @@ fn parse_status(
     let is_accepted = body["fraud_status"].as_str().is_none_or(|fraud| fraud == "accept");
     let is_paid = is_returned || (["settlement", "capture"].contains(&status) && is_accepted);
 
-    let (mut listed, mut confirmed, mut transfers) = (Rupiah::ZERO, Rupiah::ZERO, Vec::new());
+    let mut listed = Rupiah::ZERO;
+    let mut confirmed = Rupiah::ZERO;
+    let mut transfers = Vec::new();
     for refund in body["refunds"].as_array().into_iter().flatten() {
         let amount = rupiah(&refund["refund_amount"]).ok_or("a refund has no refund_amount")?;
         let is_confirmed = refund["bank_confirmed_at"].as_str().is_some_and(|at| !at.is_empty());
@@ -226,7 +229,8 @@ mod tests {
 
     #[test]
     fn only_a_definite_answer_rejects_a_request() {
-        let (reference, amount) = (refund_key(&name(), 1), Rupiah::from_idr(1));
+        let reference = refund_key(&name(), 1);
+        let amount = Rupiah::from_idr(1);
         let transfer = Transfer { number: 1, reference, amount, total: None, state: TransferState::Pending };
         for (http, code, message, expected) in [
             (200, "200", "", "accepted"),

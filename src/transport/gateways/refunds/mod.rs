@@ -162,7 +162,8 @@ impl<N: LedgerNode> Refunder<N> {
     /// Whether the gateway's payment is this one and no other. Otherwise a false entry that names a
     /// real transaction would be refunded with another buyer's money.
     async fn is_money_of(&self, payment: &Payment, source: Source, statement: &Statement) -> Result<bool, Failure> {
-        let (foreign, mut charge) = (ForeignIds::of(self.handler.presumed_original_key()), None);
+        let foreign = ForeignIds::of(self.handler.presumed_original_key());
+        let mut charge = None;
         if let Some(text) = statement.merchant_id.as_deref() {
             let field = Field { name: "order_id", text };
             if ![order_of(source, &foreign, field).ok(), parse_extended_order(text)].contains(&Some(payment.order)) {
@@ -204,7 +205,9 @@ impl<N: LedgerNode> Refunder<N> {
     /// Commits a `Start` or `Resend`. A node that was paused or cut off meanwhile gets no permit,
     /// because its successor may by now count the request as lost.
     async fn permit(&self, records: &Records, command: Command) -> Result<Result<Permit, Refusal>, Failure> {
-        let (proposed, proposed_ms, timeout) = (Instant::now(), clock::unix_ms(), self.settings.request_timeout);
+        let proposed = Instant::now();
+        let proposed_ms = clock::unix_ms();
+        let timeout = self.settings.request_timeout;
         match self.submit(records, command).await? {
             Taken::Done => {}
             Taken::Replayed => return Ok(Err(Refusal::AttemptStale)),
@@ -236,7 +239,8 @@ impl<N: LedgerNode> Refunder<N> {
         if let RefundStep::Defer { obstacle, .. } | RefundStep::Fail { obstacle, .. } = step
             && obstacle.remedy() == Remedy::Clerk
         {
-            let (payment, why) = (&records.payment.name, obstacle.explanation());
+            let payment = &records.payment.name;
+            let why = obstacle.explanation();
             tracing::warn!(event = "refund_needs_clerk", %payment, obstacle = obstacle.name(), "{why}");
         }
         let open = records.open().map_or(Channel::Refund, |attempt| attempt.channel);

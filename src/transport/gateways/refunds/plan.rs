@@ -147,7 +147,8 @@ impl Records {
 
     /// Returns a step that records the state of one of its links, if the ledger lacks that.
     pub(super) fn adopt_link(&self, link: &Link) -> Option<RefundStep> {
-        let (channel, reference) = (Channel::Link(link.number), link.reference.clone());
+        let channel = Channel::Link(link.number);
+        let reference = link.reference.clone();
         let attempt = self.open().filter(|it| it.channel == channel && it.reference.as_ref().is_none_or(|it| *it == reference));
         let has_failed = self.payment.failure(&reference).is_some();
         let is_paid = self.payment.has_reversal(&reference)
@@ -165,7 +166,8 @@ impl Records {
                 Some(RefundStep::Defer { attempts: self.refund.payout.attempts(), obstacle: Obstacle::BooksDiffer })
             }
             (TransferState::Paid, _) => {
-                let (number, paid) = (attempt.map_or(0, |it| it.number), PaidOut::Link(link.number, link.amount));
+                let number = attempt.map_or(0, |it| it.number);
+                let paid = PaidOut::Link(link.number, link.amount);
                 Some(RefundStep::RecordPayout { number, paid, reference })
             }
             (TransferState::Pending, None) => {

@@ -22,7 +22,8 @@ pub(super) struct Mark {
 
 impl Mark {
     pub(super) fn of(records: &Records) -> Self {
-        let (payout, is_disputed) = (&records.refund.payout, records.payment.is_disputed());
+        let payout = &records.refund.payout;
+        let is_disputed = records.payment.is_disputed();
         Self { attempts: payout.attempts(), is_open: records.open().is_some(), is_disputed, obstacle: payout.obstacle }
     }
 }
@@ -112,8 +113,8 @@ pub(super) struct Pace {
 
 impl Pace {
     pub(super) fn new(per_second: u64, retry_interval: Duration, now: Instant) -> Self {
-        let (interval, pause) =
-            (Duration::from_nanos(1_000_000_000 / per_second), retry_interval.min(limits::GATEWAY_PAUSE_MAX));
+        let interval = Duration::from_nanos(1_000_000_000 / per_second);
+        let pause = retry_interval.min(limits::GATEWAY_PAUSE_MAX);
         Self { interval, pause, next: now, failures: 0 }
     }
 
@@ -170,7 +171,8 @@ mod tests {
 
     #[test]
     fn refund_is_examined_once_at_a_time_and_waits_unless_it_changes() {
-        let (mut schedule, now) = (Schedule::new(10), Instant::now());
+        let mut schedule = Schedule::new(10);
+        let now = Instant::now();
         for id in ["b", "a", "b"] {
             assert!(schedule.offer(&name(id), MARK, now));
         }
@@ -189,7 +191,8 @@ mod tests {
 
     #[test]
     fn waiting_refunds_do_not_keep_a_new_one_out() {
-        let (mut schedule, now) = (Schedule::new(2), Instant::now());
+        let mut schedule = Schedule::new(2);
+        let now = Instant::now();
         assert_eq!(["a", "b", "c"].map(|id| schedule.offer(&name(id), MARK, now)), [true, true, false]);
         let (first, progress) = schedule.next(now).unwrap();
         schedule.put(first, progress, now + MINUTE);
@@ -200,7 +203,8 @@ mod tests {
     #[test]
     fn pace_bounds_bursts_and_tests_a_failing_gateway_with_one_refund() {
         let burst = |pace: &mut Pace, now| std::iter::from_fn(|| pace.allows(now).then(|| pace.spend(now))).count();
-        let (mut pace, now) = (Pace::new(100, MINUTE, Instant::now()), Instant::now() + MINUTE);
+        let mut pace = Pace::new(100, MINUTE, Instant::now());
+        let now = Instant::now() + MINUTE;
         assert_eq!(burst(&mut pace, now), 21);
         let pauses = (0..2 * limits::GATEWAY_FAILURES_BEFORE_PAUSE).filter(|_| pace.note(true, now)).count();
         assert_eq!((pauses, burst(&mut pace, now + Duration::from_secs(1))), (1, 0));

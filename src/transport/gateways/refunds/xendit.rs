@@ -145,7 +145,8 @@ impl Xendit {
 
     /// Reads every page of a list.
     async fn list(&self, path: &str, deadline: Instant) -> Result<Vec<Value>, String> {
-        let (mut all, mut next) = (Vec::<Value>::new(), path.to_owned());
+        let mut all = Vec::<Value>::new();
+        let mut next = path.to_owned();
         for _ in 0..limits::XENDIT_REFUND_PAGES_MAX {
             let body = self.get(&next, deadline).await?.ok_or("the list of refunds was not found")?;
             let page = body.as_array().or(body["data"].as_array()).ok_or("the list of refunds has no data")?;
@@ -242,7 +243,8 @@ fn parse_payment(product: Product, asked: PaymentId, body: &Value) -> Result<Sta
 }
 
 fn add_refunds(statement: &mut Statement, product: Product, payment: &PaymentName, refunds: &[Value]) -> Result<(), String> {
-    let (filter, mut listed) = (if product == Product::Invoice { "invoice_id" } else { "payment_id" }, Rupiah::ZERO);
+    let filter = if product == Product::Invoice { "invoice_id" } else { "payment_id" };
+    let mut listed = Rupiah::ZERO;
     for refund in refunds {
         if refund[filter].as_str().is_some_and(|id| id != statement.id.as_str()) {
             return Err("the list has a refund of another payment".to_owned());

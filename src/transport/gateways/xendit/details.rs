@@ -96,8 +96,8 @@ pub(super) fn reversal(event: &str, data: &Fields, order: Field<'_>, foreign: &F
     check_currency(data.currency.as_deref()).ok()?;
     let kind = ReversalKind::Refund;
     if data.status.as_deref() == Some("VOIDED") || data.void_status.as_ref().is_some_and(|void| void == "SUCCEEDED") {
-        let (names, reference) =
-            (names(&[data.payment_id.as_ref(), data.id.as_ref()], order, foreign), SettlementReference::new("void").ok()?);
+        let names = names(&[data.payment_id.as_ref(), data.id.as_ref()], order, foreign);
+        let reference = SettlementReference::new("void").ok()?;
         return Some(ReportedReversal { names, reference, kind, amount: ReversedAmount::Whole });
     }
     let idr = match (event, data.status.as_deref()) {

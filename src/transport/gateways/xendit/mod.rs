@@ -170,7 +170,9 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
     let about = form.about(foreign);
     let extends = parse_extended_order(form.order.text);
-    let (event, fields, order) = (envelope.event.as_deref(), envelope.data.as_ref().unwrap_or(&callback), form.order);
+    let event = envelope.event.as_deref();
+    let fields = envelope.data.as_ref().unwrap_or(&callback);
+    let order = form.order;
     let is_sample = fields.id.as_deref().is_some_and(|id| SAMPLES.contains(&(id, order.text)));
     let reported = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
@@ -240,7 +242,8 @@ impl Parsed<'_> {
 
     fn command(self, foreign: &ForeignIds) -> Result<Command, Rejected> {
         check_currency(self.currency)?;
-        let (payment, order) = (self.payment(foreign)?, self.order(foreign)?);
+        let payment = self.payment(foreign)?;
+        let order = self.order(foreign)?;
         let (name, amount) = self.amount;
         record_payment(payment, order, Field { name, text: &amount? })
     }

@@ -54,7 +54,8 @@ fn text<'a>(object: &'a Value, name: &str) -> Option<&'a str> {
 
 /// Returns `None` if the body has none of these formats.
 pub(super) fn read(body: &Value, foreign: &ForeignIds) -> Option<Received> {
-    let (event, data) = (text(body, "event"), body.get("data").filter(|data| data.is_object()).unwrap_or(body));
+    let event = text(body, "event");
+    let data = body.get("data").filter(|data| data.is_object()).unwrap_or(body);
     let status = text(data, "status").unwrap_or("missing");
     let merchant_id = text(data, "reference_id").or_else(|| text(data, "external_id")).unwrap_or_default();
     let link = link_of_key(merchant_id).map(|(payment, _)| payment);

@@ -79,7 +79,10 @@ impl Reader {
         size: usize,
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Result<Page, StorageError> {
-        let (mut events, mut next, mut examined, mut derived) = (Vec::new(), from, 0, 0);
+        let mut events = Vec::new();
+        let mut next = from;
+        let mut examined = 0;
+        let mut derived = 0;
         while events.len() < size
             && examined < EVENTS_EXAMINED_PER_PAGE_MAX
             && derived < EVENT_COMMANDS_PER_PAGE_MAX
@@ -116,7 +119,8 @@ impl Reader {
             return Ok(Some((Arc::clone(cached), true)));
         }
         let Some(stored) = self.view.audit_record(index)? else { return Ok(None) };
-        let (record, hash) = (decode_audit_record(&stored)?, AuditHash::of(&stored));
+        let record = decode_audit_record(&stored)?;
+        let hash = AuditHash::of(&stored);
         let events = derive::of_record(&self.view, self.drill, &record, hash)?.into_iter().map(Arc::new).collect();
         let entry = Arc::new(Entry { record: hash, time: record.ledger_time, commands: record.body.commands().len(), events });
         self.feed.0.lock().insert((index, self.drill), Arc::clone(&entry));
@@ -153,7 +157,8 @@ mod tests {
     #[test]
     fn cache_is_bounded_and_keeps_the_newest_entries() {
         let entry = || Arc::new(Entry { record: AuditHash::GENESIS, time: LedgerTime(0), commands: 0, events: Vec::new() });
-        let (mut cache, max) = (Cache::default(), EVENT_CACHE_WEIGHT_MAX as u64);
+        let mut cache = Cache::default();
+        let max = EVENT_CACHE_WEIGHT_MAX as u64;
         for index in (10..max + 20).chain([5, max]) {
             cache.insert((index, None), entry());
         }

@@ -48,7 +48,8 @@ struct Slot<'a>(&'a InFlight, Option<String>);
 impl InFlight {
     fn enter(&self, caller: Option<String>) -> Result<Slot<'_>, Failure> {
         let mut calls = self.0.lock();
-        let (all, own) = (calls.values().sum::<usize>(), calls.get(&caller).copied().unwrap_or_default());
+        let all = calls.values().sum::<usize>();
+        let own = calls.get(&caller).copied().unwrap_or_default();
         let message = if caller.is_some() && own >= limits::EVENT_CALLS_PER_CALLER_MAX {
             format!("you have {own} calls for events in flight at this node: read the feed with one")
         } else if all >= limits::EVENT_CALLS_MAX {
@@ -104,7 +105,8 @@ fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
 
 /// Returns the time for one read, and how long the call may wait.
 fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duration), Failure> {
-    let (wait, max) = (Duration::from_millis(request.get_ref().wait_ms.into()), limits::EVENT_WAIT_MAX);
+    let wait = Duration::from_millis(request.get_ref().wait_ms.into());
+    let max = limits::EVENT_WAIT_MAX;
     if wait > max {
         return Err(Failure::invalid("wait_ms", format_args!("must be at most {}, is {}", max.as_millis(), wait.as_millis())));
     }
@@ -151,7 +153,8 @@ impl<N: LedgerNode> Events<N> {
         request: &Request<v1::ListEventsRequest>,
         deadline: Instant,
     ) -> Result<Listed, Failure> {
-        let (rights, sharer) = (Rights::of(request), Sharer::of(request.extensions()));
+        let rights = Rights::of(request);
+        let sharer = Sharer::of(request.extensions());
         let permit = self.handler.limiter().try_acquire_for(sharer, CallKind::Read);
         let _permit = permit.ok_or_else(|| overloaded("too many reads are in flight"))?;
         let within = deadline.saturating_duration_since(Instant::now());
@@ -162,8 +165,11 @@ impl<N: LedgerNode> Events<N> {
     }
 
     async fn poll(&self, request: &Request<v1::ListEventsRequest>) -> Result<v1::ListEventsResponse, Failure> {
-        let (begun, rights, (within, wait)) = (Instant::now(), Rights::of(request), timing(request)?);
-        let (start, size) = (start(request.get_ref())?, validate::page_size(request.get_ref().page_size)?);
+        let begun = Instant::now();
+        let rights = Rights::of(request);
+        let (within, wait) = timing(request)?;
+        let start = start(request.get_ref())?;
+        let size = validate::page_size(request.get_ref().page_size)?;
         let _slot = self.in_flight.enter(rights.caller().map(|caller| caller.to_string()))?;
         let (mut response, mut next) = self.read(Consistency::Linearizable, (start, size), request, begun + within).await?;
         let until = begun + wait;

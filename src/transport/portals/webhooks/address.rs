@@ -131,7 +131,8 @@ impl Resolver {
 
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
-        let (destination, found) = (Arc::clone(&self.destination), (self.look_up)(name.as_str().to_owned()));
+        let destination = Arc::clone(&self.destination);
+        let found = (self.look_up)(name.as_str().to_owned());
         Box::pin(async move {
             let (allowed, others): (Vec<_>, _) = found.await?.into_iter().partition(|address| destination.allows(*address));
             if allowed.is_empty() {

@@ -42,9 +42,11 @@ impl DeliveryMetrics {
         all.retain(|portal, _| endpoints.iter().any(|(_, endpoint)| endpoint.portal == *portal));
         for (is_held, endpoint) in endpoints {
             let stats = all.entry(endpoint.portal).or_default();
-            (stats.is_gone, stats.is_held) = (endpoint.state == EndpointState::Gone, *is_held);
+            stats.is_gone = endpoint.state == EndpointState::Gone;
+            stats.is_held = *is_held;
             if endpoint.state != EndpointState::Active {
-                (stats.lag_ms, stats.failures) = (0, 0);
+                stats.lag_ms = 0;
+                stats.failures = 0;
             }
         }
     }

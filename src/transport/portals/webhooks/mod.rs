@@ -44,7 +44,8 @@ impl Deliveries {
     /// Never returns. While this node leads, it keeps one worker for each active endpoint, and
     /// replaces that when an admin changes the endpoint.
     pub(crate) async fn run(self) {
-        let (mut tasks, mut workers) = (JoinSet::new(), BTreeMap::<(u64, PortalName, u32), AbortHandle>::new());
+        let mut tasks = JoinSet::new();
+        let mut workers = BTreeMap::<(u64, PortalName, u32), AbortHandle>::new();
         let mut ticks = interval(limits::ENDPOINT_SCAN_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -69,7 +70,8 @@ impl Deliveries {
         if !status.leads() || node.level() < FeatureLevel::TWO || node.ledger_differs() {
             return Some((status.term, Vec::new()));
         }
-        let (view, deadline) = (node.ledger().view(), Instant::now() + limits::CALL_DEADLINE_DEFAULT);
+        let view = node.ledger().view();
+        let deadline = Instant::now() + limits::CALL_DEADLINE_DEFAULT;
         Some((status.term, self.handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?))
     }
 }

@@ -142,7 +142,9 @@ impl<E: Clone> Outbox<E> {
         if self.is_down() {
             self.pending.values_mut().for_each(|pending| pending.not_before = 0);
         }
-        (self.delivered, self.streak, self.pauses) = (self.delivered + 1, 0, 0);
+        self.delivered = self.delivered + 1;
+        self.streak = 0;
+        self.pauses = 0;
         self.problem = self.problem.filter(|_| self.is_gone());
     }
 
@@ -170,11 +172,13 @@ impl<E: Clone> Outbox<E> {
         self.in_flight.remove(&position);
         let is_pending = self.pending.contains_key(&position);
         if !self.is_gone() && (is_pending || problem == DeliveryProblem::GONE) {
-            (self.streak, self.problem) = (self.streak + 1, Some(problem));
+            self.streak = self.streak + 1;
+            self.problem = Some(problem);
         }
         // The attempts that were in flight when a pause began do not lengthen it.
         if (is_throttling(problem) || is_pending && self.is_down()) && now >= self.paused_until {
-            (self.paused_until, self.pauses) = (now + backoff_ms(self.pauses), self.pauses.saturating_add(1));
+            self.paused_until = now + backoff_ms(self.pauses);
+            self.pauses = self.pauses.saturating_add(1);
         }
         if let Some(asked_ms) = retry_after_ms.filter(|_| is_throttling(problem)) {
             self.paused_until = self.paused_until.max(now + asked_ms);
@@ -304,7 +308,8 @@ mod tests {
 
     #[test]
     fn retry_after_pauses_the_endpoint_and_gone_ends_it() {
-        let (mut outbox, at) = (Run::of(0).outbox, FeedPosition::start_of);
+        let mut outbox = Run::of(0).outbox;
+        let at = FeedPosition::start_of;
         outbox.add([(at(0), 0), (at(1), 1), (at(2), 2)], at(3));
         let [first, second] = [(); 2].map(|()| outbox.start(0).unwrap().0);
         assert!(!outbox.fail(first, Status(429), Some(90_000), 0));

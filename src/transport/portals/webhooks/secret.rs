@@ -41,7 +41,8 @@ mod tests {
     #[test]
     fn secret_and_signature_are_frozen() {
         let key = SerialKey::from_bytes([7; 32]);
-        let (seed, keys) = (SecretSeed { key: key.key_check(), salt: [1; 16] }, KeyRing::new(key));
+        let seed = SecretSeed { key: key.key_check(), salt: [1; 16] };
+        let keys = KeyRing::new(key);
         let secret = Secret::derive(&keys, seed).unwrap();
         assert_eq!(secret.reveal(), "whsec_vT20q666YvdOa7wYAPatM0kUVqzZBWf5PcIYVXlLOsY=");
         assert_eq!(secret.sign("evt_1", 1_725_000_000, "{}"), "v1,Erwj19oy6nc5TCG7sE8Hv543kccM68ny5PhtrJ6iZS8=");

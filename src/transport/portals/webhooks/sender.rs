@@ -67,7 +67,8 @@ impl Sender {
     }
 
     pub(super) async fn send(&self, event: &v1::Event) -> Result<(), Failed> {
-        let (body, now_ms) = (body(event), clock::unix_ms());
+        let body = body(event);
+        let now_ms = clock::unix_ms();
         let previous = self.previous_secret.iter().filter(|(_, until)| now_ms < until.0).map(|(secret, _)| secret);
         let secrets = std::iter::once(&self.secret).chain(previous);
         let signatures: Vec<_> = secrets.map(|secret| secret.sign(&event.id, now_ms / 1_000, &body)).collect();
@@ -79,7 +80,8 @@ impl Sender {
             .header("webhook-timestamp", now_ms / 1_000)
             .header("webhook-signature", signatures.join(" "));
         let mut response = request.body(body).send().await.map_err(|error| Failed::new(problem_of(&error), describe(error)))?;
-        let (status, retry_after) = (response.status(), response.headers().get(RETRY_AFTER));
+        let status = response.status();
+        let retry_after = response.headers().get(RETRY_AFTER);
         let retry_after_ms = retry_after.and_then(|value| retry_after_ms(value.to_str().ok()?, clock::unix_ms()));
         // The body is read only so that the connection can be used again.
         let mut read = 0;

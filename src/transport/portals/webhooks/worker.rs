@@ -89,7 +89,8 @@ impl Worker {
     }
 
     async fn run(&mut self) {
-        let (mut attempts, mut is_behind) = (JoinSet::new(), self.fill().await);
+        let mut attempts = JoinSet::new();
+        let mut is_behind = self.fill().await;
         let [mut polls, mut records] = [limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL].map(|period| {
             let mut ticks = interval(period);
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -118,12 +119,15 @@ impl Worker {
 
     /// Reads a page of the feed into the outbox. Returns whether the feed has more.
     async fn fill(&mut self) -> bool {
-        let (from, room, target) = (self.outbox.unread, self.outbox.room(), Arc::clone(&self.target));
+        let from = self.outbox.unread;
+        let room = self.outbox.room();
+        let target = Arc::clone(&self.target);
         let has_news = self.node.handler.node().applied_index() >= Some(from.log_index);
         if !has_news || room == 0 {
             return has_news;
         }
-        let (portal, version) = (self.endpoint.portal, self.endpoint.version);
+        let portal = self.endpoint.portal;
+        let version = self.endpoint.version;
         let page = self.node.read(move |reader| {
             // An event that follows a change must not go out under the earlier URL or secret.
             let is_current = reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
@@ -140,7 +144,9 @@ impl Worker {
         position: FeedPosition,
         event: Option<Arc<Event>>,
     ) -> impl Future<Output = (FeedPosition, Attempt)> + use<> {
-        let (node, sender, target) = (self.node.clone(), Arc::clone(&self.sender), Arc::clone(&self.target));
+        let node = self.node.clone();
+        let sender = Arc::clone(&self.sender);
+        let target = Arc::clone(&self.target);
         async move {
             let event = match event {
                 Some(event) => event,
@@ -159,7 +165,8 @@ impl Worker {
     }
 
     fn finish(&mut self, position: FeedPosition, attempt: Attempt) {
-        let (portal, now) = (self.endpoint.portal, self.now());
+        let portal = self.endpoint.portal;
+        let now = self.now();
         let (event_id, result) = match attempt {
             Attempt::Sent(event_id, result) => (event_id, result),
             Attempt::NotItsEvent => return self.outbox.forget(position),
@@ -191,8 +198,11 @@ impl Worker {
 
     /// Records the progress, if there is any. Returns whether this worker goes on.
     async fn record(&mut self) -> bool {
-        let (progress, Endpoint { portal, version, revision, .. }) = (self.outbox.progress(), &self.endpoint);
-        let (portal, version, revision) = (*portal, *version, *revision);
+        let progress = self.outbox.progress();
+        let Endpoint { portal, version, revision, .. } = &self.endpoint;
+        let portal = *portal;
+        let version = *version;
+        let revision = *revision;
         let lag_ms =
             self.outbox.oldest().map_or(0, |event| clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs()));
         self.node.metrics.update(portal, |stats| (stats.lag_ms, stats.failures) = (lag_ms, self.outbox.failures()));
@@ -211,13 +221,15 @@ impl Worker {
         if progress.problem != self.endpoint.progress.problem {
             self.log_change(progress.problem);
         }
-        (self.endpoint.revision, self.endpoint.progress, self.recorded_deliveries) =
-            (revision + 1, progress, self.outbox.delivered);
+        self.endpoint.revision = revision + 1;
+        self.endpoint.progress = progress;
+        self.recorded_deliveries = self.outbox.delivered;
         !self.outbox.is_gone()
     }
 
     fn log_change(&self, problem: Option<DeliveryProblem>) {
-        let (portal, cause) = (self.endpoint.portal, &self.last_cause);
+        let portal = self.endpoint.portal;
+        let cause = &self.last_cause;
         match problem {
             Some(DeliveryProblem::GONE) => {
                 tracing::warn!(event = "portal_webhook_gone", %portal, "the endpoint answered 410, and is disabled");

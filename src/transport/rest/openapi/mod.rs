@@ -80,9 +80,11 @@ impl Reference {
 }
 
 fn document(router: &Router, form: Form) -> Value {
-    let (mut paths, mut schemas) = (Map::new(), Schemas::new(form));
+    let mut paths = Map::new();
+    let mut schemas = Schemas::new(form);
     for operation in router.operations() {
-        let (mut described, method) = (describe(operation, &mut schemas), operation.route.method.to_ascii_lowercase());
+        let mut described = describe(operation, &mut schemas);
+        let method = operation.route.method.to_ascii_lowercase();
         if let Some((tag, summary)) = topics::of(&operation.id) {
             described["summary"] = summary.into();
             if form == Form::Open {
@@ -131,7 +133,8 @@ fn document(router: &Router, form: Form) -> Value {
 }
 
 fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
-    let (rpc, input) = (&operation.rpc, operation.rpc.input());
+    let rpc = &operation.rpc;
+    let input = operation.rpc.input();
     let (in_path, others): (Vec<_>, Vec<_>) =
         input.fields().partition(|field| operation.path_fields().any(|name| name == field.name()));
     let mut parameters: Vec<_> = in_path.iter().map(|field| parameter(field, "path", schemas)).collect();

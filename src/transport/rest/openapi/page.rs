@@ -10,7 +10,8 @@ pub(in crate::transport::rest) const STYLE_PATH: &str = "/docs/reference.css";
 pub(in crate::transport::rest) const STYLE: &str = include_str!("reference.css");
 
 pub(in crate::transport::rest) fn render(document: &Value) -> String {
-    let (mut contents, mut main) = (String::new(), String::new());
+    let mut contents = String::new();
+    let mut main = String::new();
     for (tag, description, listed) in TOPICS {
         let operations: Vec<_> = listed.iter().filter_map(|(id, _)| find(document, id)).collect();
         let link =
@@ -52,7 +53,8 @@ fn find<'a>(document: &'a Value, id: &str) -> Option<Operation<'a>> {
 }
 
 fn operation(document: &Value, (path, method, it): Operation<'_>) -> String {
-    let (id, verb) = (text(&it["operationId"]), method.to_ascii_uppercase());
+    let id = text(&it["operationId"]);
+    let verb = method.to_ascii_uppercase();
     let mut html = format!(
         "<section id=\"{id}\"><h3>{}</h3><p class=\"route\"><b class=\"{method}\">{verb}</b> <code>{}</code></p>",
         text(&it["summary"]),

@@ -95,7 +95,8 @@ impl Schemas {
         }
         if !fields.is_empty() && fields.iter().all(|field| field.containing_oneof().is_some_and(|oneof| !oneof.is_synthetic()))
         {
-            (schema["minProperties"], schema["maxProperties"]) = (1.into(), 1.into());
+            schema["minProperties"] = 1.into();
+            schema["maxProperties"] = 1.into();
         }
         described(schema, &comment(&message.parent_file(), message.path()))
     }

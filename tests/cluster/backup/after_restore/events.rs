@@ -16,10 +16,12 @@ fn feed(cluster: &Cluster, cursor: &str) -> Vec<Value> {
 
 #[test]
 fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
-    let (mut old, receiver) = (one_node(), Receiver::plain(|_| Some(503)));
+    let mut old = one_node();
+    let receiver = Receiver::plain(|_| Some(503));
     old.json(None, &["portal", "webhook", "set", "all", &receiver.url, "--accounts", "", "--allow-network", "127.0.0.1"]);
     buy(&old, "1");
-    let (folder, kept) = (backed_up(&old), feed(&old, "").remove(0));
+    let folder = backed_up(&old);
+    let kept = feed(&old, "").remove(0);
     buy(&old, "1");
     let lost = feed(&old, "").remove(1);
     old.kill(1);

@@ -11,7 +11,8 @@ use super::{
 #[test]
 fn held_cluster_takes_only_receipts_until_it_is_resumed() {
     let old = one_node();
-    let (paid, open) = (buy(&old, "1"), place(&old, "2"));
+    let paid = buy(&old, "1");
+    let open = place(&old, "2");
     let folder = backed_up(&old);
     let deed = stamp(&old, &paid, "d");
     let new = restored(old, &folder, &[FLOOR[0], FLOOR[1], "--hold"]);
@@ -41,14 +42,17 @@ fn held_cluster_takes_only_receipts_until_it_is_resumed() {
 #[test]
 fn rehearsal_never_sells_stamps_or_offers_a_refund() {
     let old = one_node();
-    let (paid, returned, open) = (buy(&old, "2"), buy(&old, "1"), place(&old, "2"));
+    let paid = buy(&old, "2");
+    let returned = buy(&old, "1");
+    let open = place(&old, "2");
     old.json(None, &["order", "void", &returned, "--yes"]);
     let kept = stamp(&old, &paid, "a");
     let folder = backed_up(&old);
     let new = restored(old, &folder, &["--rehearsal"]);
 
     new.json(None, &["recover", "resume"]);
-    let (document, receipts) = ("e".repeat(64), save(&new, "receipts.csv", text(&kept, "recovery_receipt")));
+    let document = "e".repeat(64);
+    let receipts = save(&new, "receipts.csv", text(&kept, "recovery_receipt"));
     for command in [
         &["order", "place", "--series", "CPN"][..],
         &["order", "pay", &open, "--gateway", "manual"],

@@ -12,7 +12,8 @@ pub(super) fn assert_reports_agree(cluster: &Cluster) {
     runtime.block_on(async {
         let mut client = ReportServiceClient::connect(format!("http://{}", cluster.admin_address(1))).await.unwrap();
         let report = client.get_sales(GetSalesRequest::default()).await.unwrap().into_inner().report.unwrap();
-        let (sales, totals) = (report.all.unwrap(), report.totals.unwrap());
+        let sales = report.all.unwrap();
+        let totals = report.totals.unwrap();
         let sold = totals.orders_issued + totals.orders_voided;
         assert_eq!((sales.orders, sales.stamps, sales.value_idr), (sold, totals.serials_issued, totals.issued_value_idr));
 

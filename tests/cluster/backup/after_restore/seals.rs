@@ -93,7 +93,8 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     let old = one_node();
     let order = buy(&old, "3");
     let kept = stamp(&old, "seller").code;
-    let (early, through) = (backed_up(&old), old.statuses()[0]["applied"].to_string());
+    let early = backed_up(&old);
+    let through = old.statuses()[0]["applied"].to_string();
     let lost = stamp(&old, "buyer").code;
     let receipts = [seal(&old, &kept, 1), seal(&old, &lost, 2)];
     let late = backed_up(&old);

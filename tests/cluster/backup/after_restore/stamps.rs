@@ -62,7 +62,8 @@ fn stampings_come_back_in_any_order_and_whether_or_not_they_were_repeated() {
 #[test]
 fn order_with_a_lost_stamping_cannot_be_voided() {
     let old = one_node();
-    let (used, unused) = (buy(&old, "1"), buy(&old, "1"));
+    let used = buy(&old, "1");
+    let unused = buy(&old, "1");
     let folder = backed_up(&old);
     let deed = stamp(&old, &used, "d");
     let new = restored(old, &folder, &FLOOR);
@@ -83,7 +84,8 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
     let old = one_node();
     let kept = buy(&old, "1");
     let folder = backed_up(&old);
-    let (stamped_order, paid_order) = (place(&old, "2"), place(&old, "1"));
+    let stamped_order = place(&old, "2");
+    let paid_order = place(&old, "1");
     let [sale, other_sale] = [&stamped_order, &paid_order].map(|order| pay(&old, order));
     let deed = stamp(&old, &stamped_order, "d");
     let new = restored(old, &folder, &[]);

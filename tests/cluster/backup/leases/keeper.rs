@@ -67,7 +67,8 @@ fn orders_stop_at_the_ceiling_while_the_target_is_away_and_then_resume() {
 
 #[test]
 fn lease_moves_with_the_target_and_ends_with_the_setting() {
-    let (first, second) = (Volume::new(), Volume::new());
+    let first = Volume::new();
+    let second = Volume::new();
     let mut cluster = formed(1, &first, &LEASES);
     first.until_bounded();
     kill_all(&mut cluster);
@@ -94,7 +95,8 @@ fn copy_of_the_target_gets_no_lease_until_the_original_is_abandoned() {
     let mut cluster = formed(1, &volume, &LEASES);
     volume.until_bounded();
     kill_all(&mut cluster);
-    let (original, name) = (volume.0.path("original"), volume.newest()["target"].as_str().unwrap().to_owned());
+    let original = volume.0.path("original");
+    let name = volume.newest()["target"].as_str().unwrap().to_owned();
     fs::rename(volume.target(), &original).unwrap();
     copy(&original, &volume.target());
     let records = volume.records();

@@ -97,7 +97,8 @@ fn place(cluster: &Cluster, series: &str, quantity: u64) -> Output {
 
 /// Places an order, as a client that retries does, and returns its id.
 fn placed(cluster: &Cluster, series: &str, quantity: u64) -> String {
-    let (id, quantity) = (uuid::Uuid::now_v7().to_string(), quantity.to_string());
+    let id = uuid::Uuid::now_v7().to_string();
+    let quantity = quantity.to_string();
     let args = ["order", "place", "--order-id", &id, "--series", series, "--quantity", &quantity];
     until("the order is placed", || cluster.stampede(&args).status.success());
     id

@@ -46,7 +46,8 @@ fn restore(target: &str, variables: &Variables) -> Value {
 /// Serves the port of `s3` without `If-None-Match`. That breaks a signature, so requests have none.
 fn without_conditions(s3: &Server) -> Variables {
     const HEADER: &[u8] = b"\r\nif-none-match:";
-    let (listener, port) = (TcpListener::bind("127.0.0.1:0").unwrap(), s3.port());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = s3.port();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     let forward = |mut from: TcpStream, mut to: TcpStream| {
         thread::spawn(move || {
@@ -93,14 +94,16 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
     };
     until("the bucket takes writes", || create(0, 0, &Barrier::new(1)) == "200");
     for key in 1..=25 {
-        let (barrier, create) = (&Barrier::new(WRITERS), &create);
+        let barrier = &Barrier::new(WRITERS);
+        let create = &create;
         let codes: Vec<String> = thread::scope(|scope| {
             let writers: Vec<_> = (0..WRITERS).map(|writer| scope.spawn(move || create(key, writer, barrier))).collect();
             writers.into_iter().map(|writer| writer.join().unwrap()).collect()
         });
         // Under load, a writer that loses may get 500 in place of 412.
         let winners: Vec<_> = (0..WRITERS).filter(|writer| codes[*writer] == "200").collect();
-        let (mut stream, mut stored) = (TcpStream::connect(("127.0.0.1", s3.port())).unwrap(), String::new());
+        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
+        let mut stored = String::new();
         write!(stream, "GET /backups/{key} HTTP/1.0\r\n\r\n").unwrap();
         stream.read_to_string(&mut stored).unwrap();
         assert!(winners.len() == 1 && stored.ends_with(&format!("\r\n\r\n{}", winners[0])), "{codes:?} {stored}");
@@ -110,7 +113,8 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
 #[test]
 fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
     let Some(s3) = Server::start_for(&["test", "reader"]) else { return };
-    let (target, variables) = ("s3://backups/leased", s3.variables(SECRET).to_vec());
+    let target = "s3://backups/leased";
+    let variables = s3.variables(SECRET).to_vec();
     let mut old = start(target, &variables);
     until("the lease is bounded", || old.log(1).contains("\"record\":2"));
     pay(&old, &placed(&old, "CPN", 500));
@@ -127,7 +131,8 @@ fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
 #[test]
 fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
-    let (honest, ignoring) = (s3.variables(SECRET).to_vec(), without_conditions(&s3));
+    let honest = s3.variables(SECRET).to_vec();
+    let ignoring = without_conditions(&s3);
     let refusing = [honest.clone(), vec![("AWS_CONDITIONAL_PUT", "disabled".to_owned())]].concat();
     for (target, variables) in [("s3://backups/ignoring", &ignoring), ("s3://backups/refusing", &refusing)] {
         let cluster = start(target, variables);

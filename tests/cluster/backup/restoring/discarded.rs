@@ -10,7 +10,8 @@ use super::{applied, restore, started, stderr, text};
 
 #[test]
 fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
-    let (mut old, folder) = (one_node(), Folder::new());
+    let mut old = one_node();
+    let folder = Folder::new();
     let key = old.json(None, &["key", "create", "clerk", "desk"]);
     let [stamped, voided] = [sold(&old, "CPN"), sold(&old, "CPN")];
     let refund = old.json(None, &["order", "void", text(&voided, "order_id"), "--yes"])["refund_idr"].to_string();
@@ -27,7 +28,9 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
     folder.json(&old, "create", &[]);
     old.kill(1);
 
-    let (new, file, through) = (NewCluster::of(1), old.path("lost.jsonl"), point.to_string());
+    let new = NewCluster::of(1);
+    let file = old.path("lost.jsonl");
+    let through = point.to_string();
     let args = restore(&folder, &["--through", &through, "--floor", "CPN=6", "--discarded", file.to_str().unwrap()]);
     fs::write(&file, "mine").unwrap();
     assert_refused(&new.run(&args), 5, &["already exists"]);
@@ -56,7 +59,8 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
 
 #[test]
 fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
-    let (mut old, folder) = (one_node(), Folder::new());
+    let mut old = one_node();
+    let folder = Folder::new();
     let through = applied(&old).to_string();
     sold(&old, "CPN");
     folder.json(&old, "create", &[]);
@@ -78,11 +82,13 @@ fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
 
 #[test]
 fn payout_that_bounced_in_the_discarded_writes_is_due_and_not_listed() {
-    let (mut old, folder) = (one_node(), Folder::new());
+    let mut old = one_node();
+    let folder = Folder::new();
     let orders = [(); 4].map(|()| sold(&old, "CPN"));
     let refunds =
         orders.each_ref().map(|it| old.json(None, &["order", "void", text(it, "order_id"), "--yes"])["refund_idr"].to_string());
-    let ([bounced, paid_again, reversed, kept], amount) = (orders.each_ref().map(|order| text(order, "paid_by")), &refunds[0]);
+    let [bounced, paid_again, reversed, kept] = orders.each_ref().map(|order| text(order, "paid_by"));
+    let amount = &refunds[0];
     old.json(None, &["refund", "settle", kept, "--amount-idr", amount, "--reference", "t-0"]);
     let through = applied(&old).to_string();
     for payment in [bounced, paid_again] {

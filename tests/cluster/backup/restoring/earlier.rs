@@ -10,7 +10,8 @@ use crate::security::secure;
 
 /// Returns a target with the backup of a cluster that is gone.
 fn lost_cluster() -> Folder {
-    let (mut old, folder) = (one_node(), Folder::new());
+    let mut old = one_node();
+    let folder = Folder::new();
     sold(&old, "CPN");
     folder.json(&old, "create", &[]);
     old.kill(1);
@@ -19,7 +20,9 @@ fn lost_cluster() -> Folder {
 
 #[test]
 fn running_member_refuses_the_restore_but_another_cluster_at_its_address_does_not() {
-    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let mut old = one_node();
+    let folder = Folder::new();
+    let new = NewCluster::of(1);
     folder.json(&old, "create", &[]);
     assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=9"])), 5, &["still running", &old.peer_address(1)]);
     assert!(!new.data_dir().exists() && folder.names("leases").is_empty());
@@ -34,7 +37,8 @@ fn running_member_refuses_the_restore_but_another_cluster_at_its_address_does_no
 
 #[test]
 fn running_member_is_recognised_over_tls() {
-    let ((old, _ca), folder) = (secure(1), Folder::new());
+    let (old, _ca) = secure(1);
+    let folder = Folder::new();
     folder.json(&old, "create", &[]);
     let mut new = NewCluster::of(1);
     new.cluster.settings.clone_from(&old.settings);
@@ -51,9 +55,10 @@ fn archive_that_grows_refuses_the_restore() {
     let mut command = new.command(&restore(&folder, &[]));
     command.env("STAMPEDE_OLD_MEMBERS_AT", silent.local_addr().unwrap().to_string());
     let running = command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::piped()).spawn().unwrap();
-    let (_first_probe, signal) = (silent.accept().unwrap(), |name: &str| {
+    let _first_probe = silent.accept().unwrap();
+    let signal = |name: &str| {
         assert!(std::process::Command::new("kill").args([name, &running.id().to_string()]).status().unwrap().success());
-    });
+    };
     signal("-STOP");
     sold(&old, "CPN");
     until_archived(&old, &folder);
@@ -130,7 +135,8 @@ fn second_recovery_from_one_directory_knows_the_first_without_any_target() {
 
 #[test]
 fn restore_of_every_node_is_explained() {
-    let (folder, first) = (lost_cluster(), NewCluster::of(2));
+    let folder = lost_cluster();
+    let first = NewCluster::of(2);
     first.json(&restore(&folder, &[]));
     let mut both = first.restoring_node(2);
     assert_refused(&both.run(&restore(&folder, &[])), 0, &["Only one node is restored"]);
@@ -145,7 +151,8 @@ fn restore_of_every_node_is_explained() {
 
 #[test]
 fn target_may_be_a_relative_path() {
-    let (folder, new) = (lost_cluster(), NewCluster::of(1));
+    let folder = lost_cluster();
+    let new = NewCluster::of(1);
     let target = std::path::Path::new(folder.arg());
     let mut command = new.command(&["backup", "restore", target.file_name().unwrap().to_str().unwrap(), "--floor", "CPN=9"]);
     assert_refused(&command.current_dir(target.parent().unwrap()).output().unwrap(), 0, &[]);
@@ -153,7 +160,8 @@ fn target_may_be_a_relative_path() {
 
 #[test]
 fn configuration_with_the_old_target_is_pointed_out() {
-    let (folder, new) = (lost_cluster(), NewCluster::of(1));
+    let folder = lost_cluster();
+    let new = NewCluster::of(1);
     let same = format!("backup.target={}", folder.arg());
     assert_refused(&run_cut_off(&new, &restore(&folder, &["--set", &same])), 0, &["backup.target is still"]);
 }

@@ -38,7 +38,8 @@ fn segments_past_a_damaged_or_missing_one_are_read_and_no_floor_is_accepted() {
     old.kill(1);
 
     for damage in [flip_a_bit, |path: &Path| fs::remove_file(path).unwrap()] {
-        let (damaged, new) = (folder.copy(), NewCluster::of(1));
+        let damaged = folder.copy();
+        let new = NewCluster::of(1);
         damage(&damaged.path(&format!("audit/{middle}")));
         let floored = new.run(&restore(&damaged, &["--through", &intact, "--floor", "CPN=900"]));
         assert_refused(&floored, 5, &["a floor cannot be checked", "gap or a damaged segment"]);
@@ -49,7 +50,9 @@ fn segments_past_a_damaged_or_missing_one_are_read_and_no_floor_is_accepted() {
 
 #[test]
 fn newer_backup_is_evidence_against_a_floor_for_an_older_one() {
-    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let mut old = one_node();
+    let folder = Folder::new();
+    let new = NewCluster::of(1);
     let older = folder.json(&old, "create", &[]);
     sold(&old, "CPN");
     let newer = folder.json(&old, "create", &[]);
@@ -85,14 +88,17 @@ fn recover_keeps_the_archived_records_that_continue_the_survivor() {
     assert_eq!(recovered["kept_audit_head"], planned["kept_audit_head"]);
     assert_eq!(serial_status(&started(new), &later), "issued");
 
-    let (other, foreign) = (one_node(), Folder::new());
+    let other = one_node();
+    let foreign = Folder::new();
     foreign.json(&other, "create", &[]);
     assert_refused(&old.stampede(&["recover", "plan", "--from", &behind, "--target", foreign.arg()]), 5, &["holds cluster"]);
 }
 
 #[test]
 fn survivor_is_evidence_for_a_restore_from_a_backup() {
-    let (mut old, folder, new) = (one_node(), Folder::new(), NewCluster::of(1));
+    let mut old = one_node();
+    let folder = Folder::new();
+    let new = NewCluster::of(1);
     folder.json(&old, "create", &[]);
     sold(&old, "CPN");
     old.kill(1);
@@ -114,7 +120,8 @@ fn cluster_that_its_target_has_halted_is_recovered_above_the_archive() {
     until("the cluster has halted", || String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover"));
     old.kill(1);
 
-    let (dir, new) = (old.data_dir(1).display().to_string(), NewCluster::of(1));
+    let dir = old.data_dir(1).display().to_string();
+    let new = NewCluster::of(1);
     let apply = |more: &[&str]| new.run(&[&["recover", "apply", "--from", &dir, "--confirm", "test"], more].concat());
     assert_refused(&apply(&["--floor", "CPN=9"]), 5, &["was halted", "--target"]);
     assert_refused(&apply(&["--target", folder.arg(), "--floor", "CPN=1"]), 5, &["too low"]);

@@ -120,7 +120,8 @@ fn recover_finds_the_leases_through_the_ledger() {
     sold(&old, "CPN");
     old.kill(1);
     let dir = old.data_dir(1).display().to_string();
-    let (before, planned) = (folder.names("leases"), old.json(None, &["recover", "plan", "--from", &dir]));
+    let before = folder.names("leases");
+    let planned = old.json(None, &["recover", "plan", "--from", &dir]);
     assert_eq!((&gap(&planned, "CPN")["basis"], folder.names("leases")), (&json!("lease"), before));
     let (new, _own) = successor(&LEASES);
     let recovered = new.json(&["recover", "apply", "--from", &dir, "--confirm", "test"]);

@@ -8,14 +8,16 @@ use super::{restore, started};
 
 #[test]
 fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the_same_ledger() {
-    let (mut old, folder) = (one_node(), Folder::new());
+    let mut old = one_node();
+    let folder = Folder::new();
     let first_order = sold(&old, "CPN");
     let first = folder.json(&old, "create", &[]);
     let second_order = sold(&old, "CPN");
     let second = folder.json(&old, "create", &[]);
     old.kill(1);
     let start_of = |folder: &Folder, flags: &[&str]| {
-        let (new, copy) = (NewCluster::of(1), folder.copy());
+        let new = NewCluster::of(1);
+        let copy = folder.copy();
         let restored = new.json(&restore(&copy, flags));
         (restored["started_from"].clone(), restored["kept_audit_head"].clone(), new)
     };

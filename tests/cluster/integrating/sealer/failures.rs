@@ -23,7 +23,8 @@ fn repeat_after_a_kill_at_each_step_gets_the_same_stamp_and_bytes() {
     let steps: [(bool, Held, &[usize]); 4] =
         [(false, Held::Call, &[]), (false, Held::Response, &[0]), (true, Held::Call, &[0]), (true, Held::Response, &[1])];
     for (step, (is_seal, held, before)) in (1..).zip(steps) {
-        let (gate, original) = (Gate::start(cluster.client_address(1)), document(&format!("step {step}")));
+        let gate = Gate::start(cluster.client_address(1));
+        let original = document(&format!("step {step}"));
         let killed = Sealer::start(&cluster, &["--server", &gate.address]);
         let digest = Sha256::digest(&original);
         gate.hold(if is_seal { RECORD_SEAL } else { &digest[..] }, held);
@@ -47,7 +48,8 @@ fn repeat_after_a_kill_at_each_step_gets_the_same_stamp_and_bytes() {
 #[test]
 fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     let (mut cluster, _) = cluster_with_stamps(3);
-    let (gate, key_file) = (Gate::start(cluster.client_address(1)), path(&cluster, "sealer.key"));
+    let gate = Gate::start(cluster.client_address(1));
+    let key_file = path(&cluster, "sealer.key");
     let key = cluster.json(None, &["key", "create", "sealer", "one", "--file", &key_file]);
     let mut sealer = Sealer::start(&cluster, &["--server", &gate.address, "--api-key-file", &key_file]);
     let begin_held = |sealer: &Sealer, original: &[u8]| {
@@ -58,7 +60,8 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     };
 
     // The sealer loses its role between the stamp and the seal.
-    let (first, second) = (document("first"), document("second"));
+    let first = document("first");
+    let second = document("second");
     let mut client = begin_held(&sealer, &first);
     cluster.json(None, &["key", "revoke", key["id"].as_str().unwrap()]);
     gate.release();

@@ -34,7 +34,8 @@ impl Gate {
     pub(super) fn start(node: String) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
-        let (address, state) = (listener.local_addr().unwrap().to_string(), watch::Sender::new(State::default()));
+        let address = listener.local_addr().unwrap().to_string();
+        let state = watch::Sender::new(State::default());
         let shared = state.clone();
         runtime.spawn(async move {
             while let Ok((sealer, _)) = listener.accept().await {

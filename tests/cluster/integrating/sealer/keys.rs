@@ -15,10 +15,13 @@ const EXPIRY: &str = r#"certificate_expiry_timestamp_seconds{certificate="signin
 #[test]
 fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     let (cluster, _) = cluster_with_stamps(2);
-    let (sealer, letter) = (Sealer::start(&cluster, &[]), document("letter"));
-    let (first, expiry) = (sealer.post("", &letter).ok(), sealer.metric(EXPIRY));
+    let sealer = Sealer::start(&cluster, &[]);
+    let letter = document("letter");
+    let first = sealer.post("", &letter).ok();
+    let expiry = sealer.metric(EXPIRY);
     let read = |name: &str| fs::read(cluster.path("signing").join(name)).unwrap();
-    let (root, key) = (read("root.crt"), read("signing.key"));
+    let root = read("root.crt");
+    let key = read("signing.key");
     for private in ["signing/root.key", "signing/signing.key"] {
         assert_eq!(cluster.path(private).metadata().unwrap().permissions().mode() & 0o777, 0o600);
     }

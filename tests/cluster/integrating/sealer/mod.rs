@@ -42,11 +42,13 @@ impl Sealer {
 
     /// Like [`Self::start`], for a secure cluster: with the role sealer, and with HTTPS.
     pub(crate) fn secure(cluster: &Cluster) -> Self {
-        let (authority, folder) = (path(cluster, "certs"), path(cluster, "certs/sealer-one"));
+        let authority = path(cluster, "certs");
+        let folder = path(cluster, "certs/sealer-one");
         if !Path::new(&folder).exists() {
             cluster.json(None, &["cert", "create-client", "sealer", "one", "--hosts", "localhost", "--dir", &authority]);
         }
-        let (certificate, key) = (format!("{folder}/tls.crt"), format!("{folder}/tls.key"));
+        let certificate = format!("{folder}/tls.crt");
+        let key = format!("{folder}/tls.key");
         Self::start(cluster, &["--tls-dir", &folder, "--https-cert", &certificate, "--https-key", &key])
     }
 
@@ -180,7 +182,8 @@ fn document_with(object: &[u8]) -> Vec<u8> {
         b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Resources<<>>>>",
         object,
     ];
-    let (mut file, mut table) = (b"%PDF-1.5\n".to_vec(), String::from("xref\n0 5\n0000000000 65535 f \n"));
+    let mut file = b"%PDF-1.5\n".to_vec();
+    let mut table = String::from("xref\n0 5\n0000000000 65535 f \n");
     for (number, object) in (1..).zip(objects) {
         table += &format!("{:010} 00000 n \n", file.len());
         file.extend([format!("{number} 0 obj\n").as_bytes(), object, b"\nendobj\n"].concat());

@@ -13,7 +13,8 @@ const FORM: &str = "Content-Type: application/x-www-form-urlencoded";
 #[test]
 fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     let (cluster, order) = cluster_with_stamps(5);
-    let (sealer, letter) = (Sealer::start(&cluster, &[]), document("letter"));
+    let sealer = Sealer::start(&cluster, &[]);
+    let letter = document("letter");
     let preview = sealer.post("preview=true", &letter).ok();
     assert!(preview.body.starts_with(&letter) && preview.header("stampede-code").is_empty());
     let bound: usize = preview.header("stampede-sealed-bytes-max").parse().unwrap();
@@ -92,7 +93,8 @@ fn assert_metrics_are_documented(page: &str) {
 #[test]
 fn refusal_names_its_remedy_and_uses_no_stamp() {
     let (cluster, order) = cluster_with_stamps(1);
-    let (sealer, letter) = (Sealer::start(&cluster, &["--max-file-size", "64KiB"]), document("letter"));
+    let sealer = Sealer::start(&cluster, &["--max-file-size", "64KiB"]);
+    let letter = document("letter");
     for query in ["pgae=1", "page=0", "page=1&page=1", "x=left", "additional", "max_bytes=-1", "document_ref=a+b", "preview=2"]
     {
         let reply = sealer.post(query, &letter);

@@ -58,7 +58,8 @@ fn order_id(order: u32) -> String {
 }
 
 fn place(order: u32, quantity: u32) -> Command {
-    let (account_id, series_code) = ("buyer".to_owned(), "CPN".to_owned());
+    let account_id = "buyer".to_owned();
+    let series_code = "CPN".to_owned();
     Command::PlaceOrder(v1::PlaceOrderRequest { order_id: order_id(order), account_id, series_code, quantity })
 }
 

@@ -31,7 +31,9 @@ fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
     correct(&cluster, "bank/short", "bounced");
 
     let money = money(&cluster);
-    let (stray, short, returned) = ((1, 500), (1, 2_000), (1, 10_000));
+    let stray = (1, 500);
+    let short = (1, 2_000);
+    let returned = (1, 10_000);
     assert_eq!(
         by_reason(&money),
         [(RefundReason::OrderUnknown, stray), (RefundReason::WrongAmount, short), (RefundReason::SellerFault, returned)]
@@ -46,7 +48,8 @@ fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
 
 #[test]
 fn refunds_beyond_the_limit_are_a_separate_exact_sum() {
-    let (cluster, refunds) = (one_node(), CONSOLE_REFUNDS_AGED_MAX + 3);
+    let cluster = one_node();
+    let refunds = CONSOLE_REFUNDS_AGED_MAX + 3;
     submit(
         &cluster,
         (0..refunds).map(|nth| pay(&format!("bank/p-{nth}"), 9, if nth < CONSOLE_REFUNDS_AGED_MAX { 1 } else { 100 })),

@@ -26,7 +26,8 @@ fn unhurried<T>(message: T) -> Request<T> {
 }
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
-    let (account_id, series_code) = (account.to_owned(), series.to_owned());
+    let account_id = account.to_owned();
+    let series_code = series.to_owned();
     Command::PlaceOrder(v1::PlaceOrderRequest { order_id: order_id(order), account_id, series_code, quantity })
 }
 
@@ -62,7 +63,8 @@ fn list(cluster: &Cluster, query: &str) -> String {
         true => record.order.unwrap().order_id[24..].trim_start_matches('0').to_owned(),
         false => record.payment.unwrap().name.unwrap().payment_id,
     };
-    let (mut names, mut token) = (Vec::new(), String::new());
+    let mut names = Vec::new();
+    let mut token = String::new();
     loop {
         let page = page(cluster, query, 2, &token).unwrap();
         assert!(page.records.len() <= 2, "{page:?}");
@@ -89,7 +91,8 @@ fn counted(cluster: &Cluster) -> SalesReport {
     let mut last = None;
     until("the sales are counted", || !last.insert(sales(cluster, [""; 3])).counting);
     let report = last.unwrap().report.unwrap();
-    let (all, totals) = (report.all.unwrap(), report.totals.unwrap());
+    let all = report.all.unwrap();
+    let totals = report.totals.unwrap();
     assert_eq!(
         (all.orders, all.stamps, all.value_idr, all.void_stamps),
         (totals.orders_issued + totals.orders_voided, totals.serials_issued, totals.issued_value_idr, totals.serials_voided)
@@ -205,7 +208,8 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     let unfinished = find(&cluster, "rf-5", "");
     assert_eq!(unfinished.mentions, []);
     assert_eq!(find(&cluster, "rf-5", &unfinished.next_page_token).mentions[0].order_id, order_id(5));
-    let (many, whole) = (find(&cluster, "bulk.", ""), find(&cluster, "bulk.100", ""));
+    let many = find(&cluster, "bulk.", "");
+    let whole = find(&cluster, "bulk.100", "");
     assert_eq!((many.account_ids.len(), many.has_more_ids, whole.account_ids[0].as_str()), (20, true, "bulk.100"));
 }
 

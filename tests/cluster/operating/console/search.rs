@@ -108,7 +108,8 @@ fn history_shows_how_an_order_ended() {
 
 #[test]
 fn order_is_found_by_every_name_of_its_payments_and_stamps() {
-    let (cluster, uuid) = (one_node(), "7f3c2a10-9b1e-4c55-8a2f-0d6e4b7c9a11");
+    let cluster = one_node();
+    let uuid = "7f3c2a10-9b1e-4c55-8a2f-0d6e4b7c9a11";
     let aliased = v1::RecordPaymentRequest { other_ids: vec!["trx-77".to_owned()], ..payment("midtrans/INV-1", 1, 20_000) };
     submit(
         &cluster,

@@ -63,8 +63,10 @@ pub(super) struct Gateways {
 
 impl Gateways {
     pub(super) fn start() -> Self {
-        let (listener, books) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::<Mutex<Books>>::default());
-        let (address, shared) = (listener.local_addr().unwrap(), Arc::downgrade(&books));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let books = Arc::<Mutex<Books>>::default();
+        let address = listener.local_addr().unwrap();
+        let shared = Arc::downgrade(&books);
         std::thread::spawn(move || {
             while let (Ok((stream, _)), Some(books)) = (listener.accept(), shared.upgrade()) {
                 // A node that is killed, or gives up, closes the connection.
@@ -80,13 +82,15 @@ impl Gateways {
 }
 
 fn serve(stream: TcpStream, books: &Mutex<Books>) -> io::Result<()> {
-    let (mut stream, mut head) = (BufReader::new(stream), String::new());
+    let mut stream = BufReader::new(stream);
+    let mut head = String::new();
     while stream.read_line(&mut head)? > "\r\n".len() {}
     let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap_or_default();
     let mut body = vec![0; header("content-length").parse().unwrap_or(0)];
     stream.read_exact(&mut body)?;
     let call = head.split(" HTTP/").next().unwrap_or_default();
-    let (is_midtrans, body) = (call.contains(" /v2/"), serde_json::from_slice(&body).unwrap_or_default());
+    let is_midtrans = call.contains(" /v2/");
+    let body = serde_json::from_slice(&body).unwrap_or_default();
     books.lock().calls.push(call.to_owned());
     let response = match (is_midtrans, header("authorization")) {
         (true, MIDTRANS_LOGIN) => books.lock().midtrans(call, &body),
@@ -204,7 +208,8 @@ impl Books {
             return Some((200, json!({"data": rest[..rest.len().min(1)], "has_more": rest.len() > 1})));
         }
         if call == "POST /v3/refunds" {
-            let (id, key) = (body["payment_id"].as_str().unwrap(), &body["reference_id"]);
+            let id = body["payment_id"].as_str().unwrap();
+            let key = &body["reference_id"];
             return self.pay((id, key), "SUCCEEDED", |books, status| books.add_refund(id, key, &body["amount"], status));
         }
         if call == "POST /payouts" {

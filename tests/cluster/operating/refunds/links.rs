@@ -98,7 +98,8 @@ fn link_that_fails_before_its_creation_is_recorded_needs_no_clerk() {
     let shop = Shop::paying(1);
     shop.owe_by_link("t-1", &[]);
     shop.gateways.books().holds_responses = true;
-    let (address, path) = (shop.cluster.client_address(shop.node), format!("/v1/payments/{}/payout-link", name_of("t-1")));
+    let address = shop.cluster.client_address(shop.node);
+    let path = format!("/v1/payments/{}/payout-link", name_of("t-1"));
     let asking = std::thread::spawn(move || super::http(&address, &path, Some(&json!({"email": EMAIL}))));
     until("Xendit has made the link", || !shop.gateways.books().links.is_empty());
     shop.notify("xendit", &shop.end_link(0, "VOIDED"));
@@ -159,7 +160,8 @@ fn portal_gets_links_only_for_its_own_orders() {
     if Command::new("curl").arg("--version").output().is_err() {
         return skip("curl");
     }
-    let ((mut cluster, _ca), gateways) = (crate::security::secure(1), Gateways::start());
+    let (mut cluster, _ca) = crate::security::secure(1);
+    let gateways = Gateways::start();
     cluster.kill(1);
     cluster.settings.extend(settings(&cluster, &gateways));
     start_all(&mut cluster);

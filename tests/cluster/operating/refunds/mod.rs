@@ -71,7 +71,8 @@ fn name_of(id: &str) -> String {
 impl Shop {
     /// Automatic refunds are off.
     fn open(nodes: usize) -> Self {
-        let (mut cluster, gateways) = (Cluster::new(nodes), Gateways::start());
+        let mut cluster = Cluster::new(nodes);
+        let gateways = Gateways::start();
         cluster.settings = settings(&cluster, &gateways);
         start_all(&mut cluster);
         cluster.form();
@@ -160,7 +161,8 @@ impl Shop {
     /// Waits until the refund has this value at a JSON pointer, and returns the refund.
     #[track_caller]
     fn until(&self, id: &str, pointer: &str, value: impl Into<Value>) -> Value {
-        let (value, mut refund) = (value.into(), Value::Null);
+        let value = value.into();
+        let mut refund = Value::Null;
         until(&format!("the refund of {id} has {value} at {pointer}"), || {
             refund = self.payment(id)["refund"].clone();
             refund.pointer(pointer) == Some(&value)

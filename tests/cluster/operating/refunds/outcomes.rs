@@ -12,7 +12,8 @@ use crate::operating::stderr;
 
 fn xendit_event(shop: &Shop, event: &str, id: &str, nth: usize) -> Value {
     let mut refund = shop.gateways.books().refund(id, nth).clone();
-    (refund["id"], refund["currency"]) = (refund["refund_id"].clone(), "IDR".into());
+    refund["id"] = refund["refund_id"].clone();
+    refund["currency"] = "IDR".into();
     json!({"event": event, "data": refund})
 }
 
@@ -110,7 +111,8 @@ fn open_attempt_blocks_a_clerk_and_is_followed_with_the_policy_off() {
 fn notification_and_answer_record_one_refund_in_either_order() {
     let shop = Shop::paying(1);
     for (case, fate) in [("after", Answered("SUCCEEDED")), ("before", Unanswered("SUCCEEDED"))] {
-        let (midtrans, xendit) = (format!("t-{case}"), format!("py-{case}"));
+        let midtrans = format!("t-{case}");
+        let xendit = format!("py-{case}");
         for id in [&midtrans, &xendit] {
             let part = shop.owe_part(id, "qris", &[fate]);
             until("the gateway has paid", || !shop.gateways.books().paid(id).is_empty());
@@ -208,7 +210,8 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
 fn backlog_of_several_pages_is_paid_while_the_other_gateway_is_down() {
     const EACH: usize = 300;
     let shop = Shop::open(1);
-    let (order, ids) = (shop.place(), (0..EACH).flat_map(|nth| [format!("t-{nth}"), format!("py-{nth}")]).collect::<Vec<_>>());
+    let order = shop.place();
+    let ids = (0..EACH).flat_map(|nth| [format!("t-{nth}"), format!("py-{nth}")]).collect::<Vec<_>>();
     for batch in ids.chunks(100) {
         batch.iter().for_each(|id| shop.charge(id, &order, AMOUNT, "qris", &[]));
         let payment =

@@ -33,19 +33,25 @@ pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
 
 /// For a correction, the call is the one that made the entry, whose own response may be missing.
 fn hidden_call(step: &Command, since_ns: u64) -> Op {
-    let (mut request, mut at_ns, mut answers) = (step.request.clone(), since_ns, SmallVec::new());
+    let mut request = step.request.clone();
+    let mut at_ns = since_ns;
+    let mut answers = SmallVec::new();
     if let Answer::Corrected(undone) = &step.reply.answer
         && let Some(outcome) = undone.outcome
     {
-        let (payment, order, amount_idr) = (undone.payment.clone(), undone.order, undone.amount_idr);
-        (request, at_ns) = (Request::RecordPayment { payment, order, amount_idr, details: None }, 0);
+        let payment = undone.payment.clone();
+        let order = undone.order;
+        let amount_idr = undone.amount_idr;
+        request = Request::RecordPayment { payment, order, amount_idr, details: None };
+        at_ns = 0;
         let written = Written {
             receipt: Receipt { place: undone.entry, ..Receipt::default() },
             answer: WriteAnswer::Noticed { outcome },
         };
         answers.push(Answered { at_ns: u64::MAX, outcome: Outcome::Written(written), is_late: false });
     }
-    let (op, purpose) = (OpId(HIDDEN), Purpose::Indirect);
+    let op = OpId(HIDDEN);
+    let purpose = Purpose::Indirect;
     let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 0, node: 0, purpose, through_rest: false, batch: 0, request };
     Op { nth: 0, invoke, answers }
 }

@@ -188,14 +188,16 @@ fn unknown_call_takes_effect_after_sending_or_never() {
 
 #[test]
 fn unknown_payment_has_the_outcome_that_its_repeat_reports() {
-    let (sent, repeated) = ((pay("two"), unknown()), noticed("two", PaymentOutcome::WrongAmount));
+    let sent = (pay("two"), unknown());
+    let repeated = noticed("two", PaymentOutcome::WrongAmount);
     assert_eq!(explained(&in_turn(&[placed(), sent, issued(), repeated.clone()])), Some(true));
     assert_eq!(explained(&in_turn(&[placed(), issued(), repeated])), Some(false), "it would be a second payment");
 }
 
 #[test]
 fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
-    let (kind, amount) = (ReversalKind::Chargeback, ReversedAmount::Rest);
+    let kind = ReversalKind::Chargeback;
+    let amount = ReversedAmount::Rest;
     let reversed = |stamps_voided| {
         let effect = ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided, loss_idr: 0 };
         let request = Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };

@@ -14,7 +14,8 @@ fn placed() -> Outcome {
 
 fn replayed_at(log_index: u64) -> Outcome {
     let Outcome::Written(mut answer) = placed() else { unreachable!() };
-    (answer.receipt.place, answer.receipt.replayed) = (at(log_index), true);
+    answer.receipt.place = at(log_index);
+    answer.receipt.replayed = true;
     Outcome::Written(answer)
 }
 
@@ -179,7 +180,8 @@ fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
         let op = call(1, [10, 20], request.clone(), replayed_at(replayed_index));
         caused(Some(op), Command { place: at(5), request, reply }, Some(20), |_| {}).0
     };
-    let (unclaim, claim) = (|| RefundStep::Unclaim("b".into()), || RefundStep::Claim("b".into()));
+    let unclaim = || RefundStep::Unclaim("b".into());
+    let claim = || RefundStep::Claim("b".into());
     assert_eq!(
         [violations(unclaim(), 6), violations(unclaim(), 4), violations(claim(), 6), violations(claim(), 5)],
         [0, 1, 1, 0]

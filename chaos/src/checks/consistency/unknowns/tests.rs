@@ -149,7 +149,10 @@ fn each_kind_of_write_is_resolved_by_its_record() {
     let get_payment = || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
     let settle = || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
     let set = || Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
-    let (first_number, capacity, face_value_idr, payment_window_ms) = (1, 10, 10_000, 60_000);
+    let first_number = 1;
+    let capacity = 10;
+    let face_value_idr = 10_000;
+    let payment_window_ms = 60_000;
     let open = || Request::OpenSeries { series: *b"A24", first_number, capacity, face_value_idr, payment_window_ms };
     for (request, question, outcome) in [
         (pay("one"), get_payment(), read(ReadAnswer::Absent)),

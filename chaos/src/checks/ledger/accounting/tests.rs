@@ -5,7 +5,8 @@ use crate::checks::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, se
 use crate::history::{OrderSeen, SerialsSeen};
 
 fn held(seen: &OrderSeen) -> (SerialCounts, u64) {
-    let (mut accounts, mut finding) = (Accounts::default(), Finding::default());
+    let mut accounts = Accounts::default();
+    let mut finding = Finding::default();
     held_by_orders(1, 9, &records(std::slice::from_ref(seen), &[], &[]), &mut accounts, &mut finding);
     (accounts.0.remove(&(1, SERIES)).expect("of the order's series"), finding.violations)
 }

@@ -130,7 +130,10 @@ fn series_and_policies_must_be_stored() {
         series: vec![Series { series_code: series_code.into(), ..Series::default() }],
         ..scan(1, 9)
     };
-    let (first_number, capacity, face_value_idr, payment_window_ms) = (1, 10, 10_000, 60_000);
+    let first_number = 1;
+    let capacity = 10;
+    let face_value_idr = 10_000;
+    let payment_window_ms = 60_000;
     let open = Request::OpenSeries { series: SERIES, first_number, capacity, face_value_idr, payment_window_ms };
     let none = ScanRecords::default();
     let opened = |scan: &Scan| !is_lost_of(scan, &none, open.clone(), 1, WriteAnswer::SeriesOpened);

@@ -12,7 +12,8 @@ fn ops(called: &[(Request, Outcome)]) -> Vec<Op> {
 
 /// The ops that each violation names.
 fn broken_by(called: &[(Request, Outcome)]) -> Vec<Vec<u64>> {
-    let (ops, mut finding) = (ops(called), Finding::default());
+    let ops = ops(called);
+    let mut finding = Finding::default();
     let (mistakes, transfers, revocable) = Default::default();
     let mut seen = Observations::new(&mistakes, &transfers, &revocable);
     ops.iter().for_each(|op| seen.see_call(&mut finding, op));
@@ -196,7 +197,8 @@ fn voided_order_stays_voided_on_caught_up_replicas() {
         [(OrderState::Voided, 9, 0), (OrderState::Issued, 9, 1), (OrderState::Issued, 6, 1), (OrderState::Issued, 5, 0)]
     {
         let (mistakes, transfers, revocable) = Default::default();
-        let (mut seen, mut finding) = (Observations::new(&mistakes, &transfers, &revocable), Finding::default());
+        let mut seen = Observations::new(&mistakes, &transfers, &revocable);
+        let mut finding = Finding::default();
         seen.see_call(&mut finding, &void);
         seen.stays_void(&mut finding, (1, &scan(1, applied), &records(&[order(state)], &[], &[])));
         assert_eq!(finding.violations, expected, "{state:?} after {applied}");

@@ -6,7 +6,8 @@ use crate::history::{OrderSeen, PaymentSeen, RefundReason, RefundSeen, Settlemen
 
 /// Each field is a different multiple of `n`.
 fn totals(n: u32) -> LedgerTotals {
-    let (count, idr) = (|times: u32| u64::from(n * times), |times: u32| i64::from(n * times));
+    let count = |times: u32| u64::from(n * times);
+    let idr = |times: u32| i64::from(n * times);
     LedgerTotals {
         orders_awaiting_payment: count(1),
         orders_issued: count(2),

@@ -68,7 +68,8 @@ impl Attempts {
     }
 
     pub(super) fn of(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
-        let (mut attempts, mut terms) = (Self::default(), Terms::default());
+        let mut attempts = Self::default();
+        let mut terms = Terms::default();
         let (kept, lost) = old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));
         attempts.follow(kept, &mut terms, false);
         attempts.kept = attempts.permits.iter().map(|permit| permit.attempt.clone()).collect();
@@ -84,7 +85,9 @@ impl Attempts {
                 if let Some(Event::RefundStep(step)) = &event.event
                     && let Some(((attempt, amount_idr), is_start)) = terms.apply(step)
                 {
-                    let (log_index, time_ms, cap_idr) = (entry.log_index, entry.ledger_time_ms, terms.cap_idr);
+                    let log_index = entry.log_index;
+                    let time_ms = entry.ledger_time_ms;
+                    let cap_idr = terms.cap_idr;
                     self.permits.push(Permit { attempt, amount_idr, is_start, is_lost, log_index, time_ms, cap_idr });
                 }
             }

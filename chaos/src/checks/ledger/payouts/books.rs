@@ -86,8 +86,11 @@ impl Books {
             ProviderStep::ChargeAccepted => *self.charged.entry(payment).or_default() += amount_idr,
             ProviderStep::TransferAsked { key } => self.requests.push(Asked { payment, key, amount_idr, at_ns }),
             ProviderStep::TransferAccepted { key, reference, is_link } => {
-                let (transfers, accepted_ns) = (self.transfers.entry(payment.clone()).or_default(), at_ns);
-                let (paid_ns, failed_ns, notified_ns) = (None, None, None);
+                let transfers = self.transfers.entry(payment.clone()).or_default();
+                let accepted_ns = at_ns;
+                let paid_ns = None;
+                let failed_ns = None;
+                let notified_ns = None;
                 transfers.push(Transfer {
                     payment,
                     key,

@@ -143,7 +143,9 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
     }
     for request in seen.books.requests.iter().filter(|request| !seen.unexported_ns.contains(&request.at_ns)) {
         finding.checked += 1;
-        let (id, key, amount_idr) = (&request.payment.payment_id, &request.key, request.amount_idr);
+        let id = &request.payment.payment_id;
+        let key = &request.key;
+        let amount_idr = request.amount_idr;
         match AttemptId::of_key(&request.payment, key).and_then(|attempt| permitted.get_mut(&(attempt, amount_idr))) {
             Some(left @ 1..) => *left -= 1,
             _ => finding.violated(&[], None, || {

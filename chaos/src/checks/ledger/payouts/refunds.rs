@@ -62,7 +62,8 @@ impl Recorded {
 /// Every payment of a scan.
 pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
     let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
-    let (mut payments, mut refunds) = (Vec::new(), Map::default());
+    let mut payments = Vec::new();
+    let mut refunds = Map::default();
     for message in DelimitedReader::<ScanLedgerResponse>::open(scan)? {
         match message?.item {
             Some(Item::Payment(payment)) => payments.extend(name(&payment.name).map(|name| (name, payment))),

@@ -28,8 +28,11 @@ pub(crate) struct RefundResults {
 impl RefundResults {
     /// `epoch_ms` is the Unix time at which the run's clock started.
     pub(super) fn of(seen: &Observed, warm_up_ns: Option<u64>, epoch_ms: u64) -> Self {
-        let (mut counts, mut waits_ms) = (seen.books.mishaps.clone(), Vec::new());
-        let (mut due, mut paid_idr, mut last_ns) = (0, 0, None);
+        let mut counts = seen.books.mishaps.clone();
+        let mut waits_ms = Vec::new();
+        let mut due = 0;
+        let mut paid_idr = 0;
+        let mut last_ns = None;
         for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic) {
             if seen.is_left_to_clerk(payment, recorded) {
                 *counts.entry("left_to_clerk".to_owned()).or_default() += 1;
@@ -39,7 +42,8 @@ impl RefundResults {
             let paid = || seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid());
             let sum_idr: i64 = paid().map(|transfer| transfer.amount_idr).sum();
             let Some(transfer) = paid().next_back().filter(|_| sum_idr >= recorded.owed_idr) else { continue };
-            (paid_idr, last_ns) = (paid_idr + sum_idr, last_ns.max(transfer.paid_ns));
+            paid_idr = paid_idr + sum_idr;
+            last_ns = last_ns.max(transfer.paid_ns);
             let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
             waits_ms.push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
             kinds(seen, transfer).for_each(|kind| *counts.entry(kind.to_owned()).or_default() += 1);

@@ -74,12 +74,15 @@ impl Run {
 
     /// Makes everything so far the history that a restore lost.
     fn restore(&mut self) {
-        (self.lost, self.restored_after) = (std::mem::replace(&mut self.entries, vec![cap(OWED_IDR)]), self.books.len() as u64);
+        self.lost = std::mem::replace(&mut self.entries, vec![cap(OWED_IDR)]);
+        self.restored_after = self.books.len() as u64;
     }
 
     fn observed(&self) -> Observed {
         let records = (0..).zip(&self.books).map(|(at_ms, (id, amount_idr, step))| {
-            let (payment, amount_idr, step) = (name(id), *amount_idr, step.clone());
+            let payment = name(id);
+            let amount_idr = *amount_idr;
+            let step = step.clone();
             Record::Provider(ProviderEvent { at_ns: at_ms * MS, payment, order: ORDER, amount_idr, step })
         });
         let recorded = self.ledger.iter().map(|(id, (payment, refund))| (name(id), Recorded::of(payment, refund.as_ref())));

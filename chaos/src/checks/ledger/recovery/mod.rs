@@ -39,7 +39,8 @@ struct Ending {
 
 /// Returns `None` unless the run had a restore that began a recovery.
 pub(crate) fn clients_lose_nothing_twice(folder: &RunFolder, evidence: &Evidence) -> Option<Finding> {
-    let (loss, log) = (evidence.loss.as_ref()?, &evidence.log);
+    let loss = evidence.loss.as_ref()?;
+    let log = &evidence.log;
     let open = log.recovery_began?..log.recovery_finished.unwrap_or(u64::MAX);
     // V20 reports a history that cannot be read to its end.
     let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
@@ -144,7 +145,9 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
     for (payment, booked) in seen.books.iter().filter(|(_, booked)| !booked.payouts.is_empty()) {
         finding.checked += 1;
         if booked.payouts.len() > 1 && booked.paid_out_idr() > booked.charged_idr {
-            let (id, charged_idr, paid_out_idr) = (&payment.payment_id, booked.charged_idr, booked.paid_out_idr());
+            let id = &payment.payment_id;
+            let charged_idr = booked.charged_idr;
+            let paid_out_idr = booked.paid_out_idr();
             finding.violated(&[], None, || {
                 format!("payment {id} of {charged_idr} was refunded twice, with {paid_out_idr} in all")
             });
@@ -194,7 +197,8 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
     for booked in seen.books.values() {
         *kept_idr.entry(booked.order).or_default() += booked.charged_idr - booked.paid_out_idr();
     }
-    let (mut real_idr, mut known_idr) = (0, 0);
+    let mut real_idr = 0;
+    let mut known_idr = 0;
     for (order, documents) in &documents {
         let Some((quantity, face_value_idr)) = seen.terms.get(order) else { continue };
         let [all, known] = documents.each_ref().map(|documents| i64::try_from(documents.len()).unwrap_or_default());

@@ -95,7 +95,8 @@ pub(super) struct Observed {
 impl Observed {
     /// A response is lost if it came before `restored_ns` with an index after `kept_through`.
     pub(super) fn of(records: impl Iterator<Item = Record>, restored_ns: u64, kept_through: u64) -> Self {
-        let (mut seen, mut calls) = (Self::default(), Map::default());
+        let mut seen = Self::default();
+        let mut calls = Map::default();
         for record in records {
             match record {
                 Record::Invoke(invoke) => drop(calls.insert(invoke.op, invoke)),
@@ -131,7 +132,8 @@ impl Observed {
     }
 
     fn take(&mut self, invoke: Invoke, answer: Return, lost_after: u64) {
-        let (op, is_linearizable) = (invoke.op.0, invoke.request.is_linearizable());
+        let op = invoke.op.0;
+        let is_linearizable = invoke.request.is_linearizable();
         match (invoke.request, answer.outcome) {
             (request, Outcome::Written(Written { receipt, answer: written })) => {
                 let log_index = receipt.place.log_index;

@@ -35,7 +35,8 @@ fn sales_are_allowed(spare: &SpareFacts, announced: &Announcement, finding: &mut
 }
 
 fn outdated_cluster_halts(spare: &SpareFacts, finding: &mut Finding) {
-    let (cluster, refusal) = (spare.complication.cluster(), spare.last_refusal.as_deref().unwrap_or("none"));
+    let cluster = spare.complication.cluster();
+    let refusal = spare.last_refusal.as_deref().unwrap_or("none");
     finding.checked += 1;
     match spare.complication {
         Complication::EarlierRestore if spare.sales.is_empty() => {

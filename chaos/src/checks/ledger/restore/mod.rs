@@ -56,7 +56,8 @@ pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Clai
 
 /// Each audit record contains the hash of the previous one, so equal hashes mean equal histories.
 fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
-    let (kept_through, announced) = (restore.announced.kept_through, &restore.announced.kept_audit_head);
+    let kept_through = restore.announced.kept_through;
+    let announced = &restore.announced.kept_audit_head;
     if kept_through < restore.kept_at_least {
         finding.violated(&[], Some(kept_through), || {
             format!("the restore kept the log through index {kept_through}, but its source had {}", restore.kept_at_least)
@@ -85,7 +86,8 @@ fn recovery_beginnings(replay: &Replay) -> impl Iterator<Item = &(u64, LoggedCom
 /// The first command after the kept history is the one mark of the restore. All serials are skipped,
 /// and the recovery begins, before any client's command.
 fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &RestoreFacts, finding: &mut Finding) {
-    let (announced, log) = (&restore.announced, &evidence.log);
+    let announced = &restore.announced;
+    let log = &evidence.log;
     let restored_at = announced.restored_at_index;
     if announced.cluster_id == announced.old_cluster_id {
         finding.violated(&[], None, || format!("the restored cluster has the old id {}", announced.cluster_id));
@@ -114,9 +116,11 @@ fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &Resto
 
 /// Without serial leases, a gap ends at the floor that the operator gave, or else seals its series.
 fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
-    let (restore, recovery) = (&loss.restore, &loss.recovery);
+    let restore = &loss.restore;
+    let recovery = &loss.recovery;
     for (code, (first_number, capacity)) in &evidence.series {
-        let (series, series_end) = (series_text(*code), first_number.saturating_add(*capacity));
+        let series = series_text(*code);
+        let series_end = first_number.saturating_add(*capacity);
         let ordered_end = restore.floors.get(&series).map_or(series_end, |floor| series_end.min(*floor));
         for gap in restore.announced.gaps.iter().filter(|gap| gap.series == series && gap.first_number < gap.end_number) {
             finding.checked += 1;

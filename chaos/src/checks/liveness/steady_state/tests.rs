@@ -42,7 +42,8 @@ fn request_is_served_in_time_if_any_attempt_is() {
     // A retry has the same intended time as the first attempt.
     let again = |op: u64, ended_ms: u64| {
         let mut op = call(op, [120 * MS, ended_ms * MS], place(3), placed());
-        (op.invoke.intended_ns, op.invoke.purpose) = (100 * MS, Purpose::Retry);
+        op.invoke.intended_ns = 100 * MS;
+        op.invoke.purpose = Purpose::Retry;
         op
     };
     assert_eq!(served(&[with(unknown()), again(2, 150)]), (1, 1, vec![]));

@@ -49,7 +49,8 @@ fn page_must_include_a_late_order_with_an_early_id() {
 
 #[test]
 fn order_list_applies_its_filters() {
-    let (first, second) = (order(OrderState::Issued), voided_order());
+    let first = order(OrderState::Issued);
+    let second = voided_order();
     let all = OrderList::default();
     let placed = |from_ms, until_ms| OrderList { placed: Period { from_ms, until_ms }, ..OrderList::default() };
     for (list, first_is_wanted, second_is_wanted) in [

@@ -41,12 +41,14 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
                 return Some(fault);
             }
             let free = by_code(ledger).map(|(_, series)| series.free()).collect();
-            let (totals, series) = (Box::new(ledger.totals), by_code(ledger).map(counts).collect());
+            let totals = Box::new(ledger.totals);
+            let series = by_code(ledger).map(counts).collect();
             Report::Money { totals, due_idr: ledger.totals.refund_due_idr, series, free, oldest_due: oldest_due.clone() }
         }
         (Query::GetSales, _) => {
             let totals = &ledger.totals;
-            let (orders, value_idr) = (totals.orders_issued + totals.orders_voided, totals.issued_value_idr);
+            let orders = totals.orders_issued + totals.orders_voided;
+            let value_idr = totals.issued_value_idr;
             let all = SalesSeen { orders, stamps: totals.serials_issued, value_idr, void_stamps: totals.serials_voided };
             Report::Sales { all: Some(all) }
         }
@@ -112,7 +114,8 @@ mod tests {
         assert_eq!([3, 2].map(|stamps| is_right(&Query::GetSales, &sales(stamps))), [true, false]);
         let ledger = ledger();
         let is_money_right = |(due_idr, free)| {
-            let (totals, series) = (Box::new(ledger.totals), by_code(&ledger).map(counts).collect());
+            let totals = Box::new(ledger.totals);
+            let series = by_code(&ledger).map(counts).collect();
             is_right(&Query::GetMoney, &Report::Money { totals, due_idr, series, free: vec![free], oldest_due: Vec::new() })
         };
         assert_eq!([(0, 6), (1, 6), (0, 9)].map(is_money_right), [true, false, false]);
@@ -120,7 +123,8 @@ mod tests {
 
     #[test]
     fn record_may_not_be_left_out() {
-        let (next_page_token, page_size) = (Text::new(), 5);
+        let next_page_token = Text::new();
+        let page_size = 5;
         let no_orders = Report::Orders { orders: Vec::new(), next_page_token: next_page_token.clone() };
         let no_payments = Report::Payments { payments: Vec::new(), next_page_token };
         let of_account = |id: &str| {

@@ -82,7 +82,8 @@ async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: D
         return;
     };
     // Only the link's state may add delay.
-    let (_, _) = (dialled.set_nodelay(true), accepted.set_nodelay(true));
+    let _ = dialled.set_nodelay(true);
+let _ = accepted.set_nodelay(true);
     let reset = forward.clone();
     let (dialled_read, dialled_write) = dialled.split();
     let (accepted_read, accepted_write) = accepted.split();
@@ -93,7 +94,8 @@ async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: D
         () = reset.matrix.until_reset(reset.direction) => {
             reset.matrix.record(reset.direction, LinkEffect::Reset);
             // Zero linger makes each close a reset. It fails harmlessly on a closed connection.
-            let (_, _) = (dialled.set_zero_linger(), accepted.set_zero_linger());
+            let _ = dialled.set_zero_linger();
+let _ = accepted.set_zero_linger();
         }
         _ = carried => {}
     }
@@ -103,7 +105,8 @@ async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: D
 async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: DirectedLink) {
     let (sent, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_IN_FLIGHT_MAX);
     let read = async {
-        let (mut buffer, mut random) = (vec![0; CHUNK_BYTES], way.random());
+        let mut buffer = vec![0; CHUNK_BYTES];
+        let mut random = way.random();
         while let Ok(length) = from.read(&mut buffer).await
             && length > 0
         {

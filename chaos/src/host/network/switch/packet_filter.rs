@@ -185,8 +185,8 @@ mod tests {
 
     #[test]
     fn corruption_changes_exactly_one_payload_byte() {
-        let (now, link_state) =
-            (Instant::now(), LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
+        let now = Instant::now();
+        let link_state = LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() });
         let mut gate = PacketFilter::new(7, (1, 2), now);
         for _ in 0..1_000 {
             let mut changed = packet();

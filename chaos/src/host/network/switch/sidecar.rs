@@ -86,7 +86,9 @@ async fn filter(
     queue: mpsc::Sender<DelayedPacket>,
 ) -> io::Result<()> {
     let mut filter = PacketFilter::new(address.to_bits().into(), (0, 0), Instant::now());
-    let (mut buffer, mut number, mut effects) = ([0; MTU_BYTES], 0, BTreeSet::new());
+    let mut buffer = [0; MTU_BYTES];
+    let mut number = 0;
+    let mut effects = BTreeSet::new();
     loop {
         let length = tun.read(&mut buffer).await?;
         let packet = &mut buffer[..length];
@@ -119,7 +121,8 @@ pub(crate) fn to_netem(impairment: &Impairment) -> String {
 pub(crate) fn from_netem(text: &str) -> anyhow::Result<Impairment> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let ["delay", delay, jitter, rest @ ..] = &words[..] else { bail!("it must begin with `delay DELAY JITTER`") };
-    let (delay, jitter) = (humantime::parse_duration(delay)?, humantime::parse_duration(jitter)?);
+    let delay = humantime::parse_duration(delay)?;
+    let jitter = humantime::parse_duration(jitter)?;
     let mut impairment = Impairment { delay, jitter, ..Impairment::default() };
     let share = |text: &str| Share::try_from(text.to_owned()).map_err(|error| anyhow!(error));
     for pair in rest.chunks(2) {

@@ -17,9 +17,11 @@ use crate::transport::wire::validate;
 pub(super) async fn read(pacer: &Pacer, account: &str, deadline: Instant) -> Result<GetAccountResponse, Failure> {
     let account = validate::account_id(account.trim())?;
     let (mark, view) = pacer.view(deadline).await?;
-    let (mut unused, mut from) = (BTreeMap::<SeriesCode, u64>::new(), None);
+    let mut unused = BTreeMap::<SeriesCode, u64>::new();
+    let mut from = None;
     loop {
-        let (view, account) = (view.clone(), account.clone());
+        let view = view.clone();
+        let account = account.clone();
         let page = pacer.read(deadline, move || view.balance_page(&account, from)).await?;
         page.unused.into_iter().for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
         from = page.next;

@@ -48,12 +48,14 @@ pub(super) async fn page(
     rights: &Rights,
     deadline: Instant,
 ) -> Result<FindResponse, Failure> {
-    let (mut query, from) = (Query::parse(cleaned(&request.query)?), validate::page_after(&request.page_token)?);
+    let mut query = Query::parse(cleaned(&request.query)?);
+    let from = validate::page_after(&request.page_token)?;
     let digest_withheld = query.digest.take_if(|_| !shows_documents(rights)).is_some();
     let (mark, view) = pacer.view(deadline).await?;
     let read = move || {
         let found = if from.is_none() { by_prefix(&view, &query)? } else { FindResponse::default() };
-        let (mut mentions, mut next) = (Vec::new(), None);
+        let mut mentions = Vec::new();
+        let mut next = None;
         if query.reference.is_some() || query.digest.is_some() {
             next = trail::walk_back(&view, from.unwrap_or(trail::end_of(u64::MAX)), LedgerTime(0), |command| {
                 let Some((kind, order)) = mention(&view, &query, command)? else { return Ok(ControlFlow::Continue(())) };

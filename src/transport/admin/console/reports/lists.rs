@@ -31,7 +31,8 @@ pub(super) async fn page(
     request: &ListNewestRequest,
     deadline: Instant,
 ) -> Result<ListNewestResponse, Failure> {
-    let (filter, size) = (Filter::new(list, request)?, validate::page_size(request.page_size)?);
+    let filter = Filter::new(list, request)?;
+    let size = validate::page_size(request.page_size)?;
     let from = validate::page_after(&request.page_token)?;
     let (mark, view) = pacer.view(deadline).await?;
     let read = move || {
@@ -133,7 +134,8 @@ impl Reader<'_> {
 
     /// Returns every refund that can match, unless there are too many to sort in one call.
     fn few_refunds(&self) -> Result<Option<Vec<Refund>>, StorageError> {
-        let (totals, max) = (self.view.totals()?, limits::CONSOLE_REFUNDS_SORTED_MAX);
+        let totals = self.view.totals()?;
+        let max = limits::CONSOLE_REFUNDS_SORTED_MAX;
         if !self.filter.has_state(RefundState::Paid) && totals.refunds_due() <= max as u64 {
             return self.view.refunds_due(None, max).map(Some);
         }

@@ -122,14 +122,17 @@ impl ReportService for Reports {
         &self,
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
-        let (admin, rights, within) = (&self.console.admin, Rights::of(&request), deadline::budget(request.metadata()));
+        let admin = &self.console.admin;
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
         let issuance = Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
         let respond = async { Ok(Response::new(issuance.account_stamps(request.get_ref(), &rights, within).await?)) };
         admin.calls.list_used_stamps.count(respond).await
     }
 
     async fn find(&self, request: Request<admin::FindRequest>) -> Result<Response<admin::FindResponse>, Status> {
-        let (rights, deadline) = (Rights::of(&request), deadline_of(&request));
+        let rights = Rights::of(&request);
+        let deadline = deadline_of(&request);
         let respond = async { Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?)) };
         self.console.admin.calls.find_records.count(respond).await
     }

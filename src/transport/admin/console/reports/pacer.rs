@@ -48,7 +48,8 @@ impl Pacer {
         let mut turn = timeout_at(deadline, wait).await.map_err(busy)?;
         // The read keeps the turn, so its pause follows even if the caller has gone away.
         let paced = move || {
-            let (begun, found) = (Instant::now(), read());
+            let begun = Instant::now();
+            let found = read();
             *turn = Instant::now() + begun.elapsed();
             found
         };

@@ -82,7 +82,8 @@ impl SalesCounter {
     /// A step that is shed or fails ends the task. The next call starts it again.
     async fn finish(self: Arc<Self>) {
         while !*self.stop.borrow() {
-            let (counter, deadline) = (self.clone(), Instant::now() + limits::CALL_DEADLINE_MAX);
+            let counter = self.clone();
+            let deadline = Instant::now() + limits::CALL_DEADLINE_MAX;
             let step = self.pacer.read(deadline, move || counter.step(&mut counter.count.lock())).await;
             if !step.is_ok_and(|progress| progress.counting) {
                 return;
@@ -94,8 +95,10 @@ impl SalesCounter {
         let view = self.pacer.handler.node().ledger().view();
         // A step that fails has counted only a part of a record, so its tally is not put back.
         let mut tally = count.tally.take().unwrap_or_else(|| Tally::starting_at(&view));
-        let (is_complete, totals) = (tally.step(&view, limits::CONSOLE_COMMANDS_EXAMINED_MAX)?, view.totals()?);
-        let (orders, orders_read) = (totals.orders(), tally.orders_read);
+        let is_complete = tally.step(&view, limits::CONSOLE_COMMANDS_EXAMINED_MAX)?;
+        let totals = view.totals()?;
+        let orders = totals.orders();
+        let orders_read = tally.orders_read;
         if is_complete {
             count.complete = Some(Complete { sums: tally.sums.clone(), log_index: view.index().unwrap_or(0), totals });
         }
@@ -107,7 +110,8 @@ impl SalesCounter {
 impl Complete {
     fn report(&self, period: &RangeInclusive<Day>, only: Option<PortalName>) -> SalesReport {
         let today = Day::of(wire::refund_context(&self.totals).now);
-        let (mut days, mut portals) = (BTreeMap::<Day, Sum>::new(), BTreeMap::<Option<PortalName>, Sum>::new());
+        let mut days = BTreeMap::<Day, Sum>::new();
+        let mut portals = BTreeMap::<Option<PortalName>, Sum>::new();
         let [mut all, mut of_today, mut of_period] = [Sum::default(); 3];
         for ((day, portal), sum) in &self.sums {
             all.add(sum);

@@ -104,7 +104,8 @@ impl Tally {
     }
 
     fn count_sale(&mut self, order: &Order) {
-        let (stamps, value_idr) = (order.quantity.get().into(), order.amount.as_idr().into());
+        let stamps = order.quantity.get().into();
+        let value_idr = order.amount.as_idr().into();
         self.add(order, &Sum { orders: 1, stamps, value_idr, ..Sum::default() });
         self.count_voids(order);
     }

@@ -22,7 +22,8 @@ pub(super) struct Executed<'a> {
 /// Returns the commands of a record, without refusals, replays and those of drills.
 pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
     record.body.commands().iter().filter_map(|audited| {
-        let ((drill, command), reply) = (audited.command.in_ledger(), &audited.reply);
+        let (drill, command) = audited.command.in_ledger();
+        let reply = &audited.reply;
         let has_effect = drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
         has_effect.then_some(Executed { command, outcome: &reply.outcome, place: reply.place, at: record.ledger_time })
     })
